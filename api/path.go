@@ -36,6 +36,8 @@ type NodePath struct {
 	// Found is what existed before the request: "nothing", "empty" (a directory without data), "directory" (any other directory, including
 	// an unreadable one), "file", or "unknown" (the node lacks permission to check).
 	Found PathContent `json:"found"`
+	// MissingDisk is the mount point of the disk that should hold the path, if nothing is mounted there. The path is not created then.
+	MissingDisk string `json:"missing_disk,omitempty"`
 }
 
 // PathContent is the kind of entry found at a path on a node. See [NodePath].

@@ -68,7 +68,7 @@ const (
 	ReasonAwaitsAnswer   ReasonCode = "awaits_answer"    // the task was assigned to a node that has not confirmed yet
 	ReasonAwaitsRoom     ReasonCode = "awaits_room"      // a node is freeing capacity for the task
 	ReasonAwaitsNode     ReasonCode = "awaits_node"      // no node has accepted the task, but one is starting or has not responded
-	ReasonAwaitsWriter   ReasonCode = "awaits_writer"    // a container that orch did not start runs the same image on the task's data
+	ReasonAwaitsWriter   ReasonCode = "awaits_writer"    // another container runs the same image on the task's data, or has written other data
 	ReasonLacksPort      ReasonCode = "lacks_port"       // the task is not listening on a port that its predecessor served
 	ReasonTimeLimit      ReasonCode = "time_limit"       // the task was stopped at the time limit of its job
 	ReasonMaxAttempts    ReasonCode = "max_attempts"     // the task has failed as often as its job allows

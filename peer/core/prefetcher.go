@@ -145,8 +145,8 @@ func (pf *Prefetcher) PrepareJob(name string, done func(error)) *flow.Flow {
 		return nil
 	}
 	return pf.flows.add(func(f *flow.Flow) {
-		if why := pf.mounts.whyDiskMissing(job); why != nil {
-			done(why.Err())
+		if err := pf.mounts.prepareDisks(f, job); err != nil {
+			done(err)
 			return
 		}
 		done(pullJobImage(f, job))

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -254,21 +255,22 @@ func (t *Tasks) mayWritePinnedData(key record.PinKey, pin *record.Pin) bool {
 	return false
 }
 
-// noteMounts records the mount points of the slot's data directories, and saves them to disk if they have changed.
+// noteMounts records the disks and the use of the slot's data, and saves them if they have changed.
 func (f *taskFlow) noteMounts(driver string, key record.SlotKey) {
-	dirs := f.tasks.mounts.dataDirs(key)
-	if len(dirs) == 0 {
+	t := f.tasks
+	if !t.mounts.isTracked(key) {
 		return
 	}
 
-	find := &effect.FindMounts{Driver: driver, Dirs: dirs}
-	if err := f.Do(find); err != nil {
+	spec := t.mounts.specOf(key)
+	mountPoints, err := t.mounts.findDisks(f.Flow, driver, policy.HostDirs(spec, key.Slot))
+	if err != nil {
 		return
 	}
 
-	changed := f.tasks.mounts.noteMounted(key, find.At)
-	if changed {
-		// A failure is logged, and means that a missing disk is not noticed after a restart.
-		_ = f.Do(effect.SaveMounts{})
+	t.mounts.noteMounted(key, mountPoints)
+	if t.cfg.FindsWriters {
+		t.mounts.noteUse(spec, key, t.sharersOf(spec, key, f.Now))
 	}
+	t.mounts.save(f.Flow)
 }

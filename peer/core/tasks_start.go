@@ -51,7 +51,8 @@ func (f *taskFlow) launch(spec *runtime.Spec) {
 		return
 	}
 
-	if err := f.recheckAwaitedWriter(); err != nil {
+	if err := f.checkStart(); err != nil {
+		f.reportStartError(err)
 		return
 	}
 
@@ -165,7 +166,7 @@ func (f *taskFlow) reportStartError(err error) {
 // isTransientStartError reports whether the error only means that the start has to wait.
 func isTransientStartError(err error) bool {
 	return errors.Is(err, runtime.ErrBusy) || errors.Is(err, runtime.ErrNoNetworkOwner) || errors.Is(err, runtime.ErrNoLease) ||
-		errors.Is(err, errAwaitsWriter)
+		errors.Is(err, errMustWait)
 }
 
 // provision prepares everything that a task needs before its container can run. It records the location of the data,

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"errors"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -9,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 )
@@ -21,9 +21,6 @@ const (
 	writerWaitPause    = 2 * time.Second  // between two searches while a task waits
 	writerWarningPause = 30 * time.Second // between two searches while a running task has a warning
 )
-
-// errAwaitsWriter ends a start that has to wait for another writer. The slot's record has the reason.
-var errAwaitsWriter = errors.New("another container may be writing to the task's data")
 
 // findWriters asks the engine for the foreign writers of a task's data.
 func (t *Tasks) findWriters(f *flow.Flow, spec *api.Job, key record.SlotKey) policy.WriterSearch {
@@ -39,7 +36,7 @@ func (t *Tasks) findWriters(f *flow.Flow, spec *api.Job, key record.SlotKey) pol
 	return policy.WriterSearch{Node: t.cfg.Name, Writers: find.Writers, Err: err}
 }
 
-// checkWriters returns errAwaitsWriter if the starting task has to wait for another writer.
+// checkWriters returns errMustWait if the starting task has to wait for another writer.
 // Otherwise it records or clears the task's warning.
 func (f *taskFlow) checkWriters() error {
 	t, start := f.tasks, f.start
@@ -63,9 +60,10 @@ func (f *taskFlow) checkWriters() error {
 				t.volumes.SettleData(assignment, f.Now)
 			}
 		})
-		return errAwaitsWriter
+		return errMustWait
 	}
 
+	search.Sharers = t.sharersOf(&job.Spec, start.Key, f.Now)
 	t.table.updateSlot(start.Key, start.Epoch, f.Now, func(assignment *record.Assignment) {
 		if assignment.AwaitsWriter() {
 			assignment.SetReason(nil)
@@ -75,28 +73,29 @@ func (f *taskFlow) checkWriters() error {
 	return nil
 }
 
-// recheckAwaitedWriter pauses and repeats the search if the task is waiting for another writer. It
-// runs before the other steps of a start, so that waiting neither writes records nor delays other starts.
-func (f *taskFlow) recheckAwaitedWriter() error {
-	assignment := f.tasks.index.Slot(f.start.Key)
-	if assignment == nil || !assignment.AwaitsWriter() {
+// sharersOf lists the services of other jobs that write to a task's data.
+func (t *Tasks) sharersOf(spec *api.Job, key record.SlotKey, now time.Time) []policy.Sharer {
+	if !spec.Writes() {
 		return nil
 	}
-
-	if err := f.Do(effect.Pause{For: writerWaitPause}); err != nil {
-		return err
-	}
-	return f.checkWriters()
+	return policy.Sharers(t.view(now), spec, key.Slot, t.mounts.hasPassed)
 }
 
 // refreshWriterWarning updates or clears the warning of a running task.
 func (t *Tasks) refreshWriterWarning(f *flow.Flow, check action.CheckWriters) {
-	spec := t.index.Job(check.Key.Job).SpecOfTask(t.index.Slot(check.Key))
-	search := t.findWriters(f, spec, check.Key)
+	attempt := t.index.Slot(check.Key)
+	spec := t.index.Job(check.Key.Job).SpecOfTask(attempt)
+
+	// Jobs may share data for years, and the table is enough to follow that.
+	var search policy.WriterSearch
+	if attempt != nil && attempt.Writers.Kind != reason.KindSharedData {
+		search = t.findWriters(f, spec, check.Key)
+	}
 	if search.Err != nil {
 		return // the writer may still be there
 	}
 
+	search.Sharers = t.sharersOf(spec, check.Key, f.Now)
 	t.table.updateSlot(check.Key, check.Epoch, f.Now, func(assignment *record.Assignment) {
 		assignment.Writers.SetWarning(search.Warning(spec))
 	})

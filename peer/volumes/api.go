@@ -213,7 +213,7 @@ func (m *Manager) writeRemoval(ctx context.Context, name string, build recordBui
 func entriesWithRecord(name string, entries []api.VolumeCopy, records []gossip.Record) []api.VolumeCopy {
 	recorded := map[string]bool{}
 	for _, rec := range records {
-		recorded[rec.Key] = true
+		recorded[rec.Key] = rec.Removed
 	}
 
 	kept := entries[:0]

@@ -32,6 +32,8 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 		return w.saveMounts()
 	case *effect.FindMounts:
 		return w.findMounts(ctx, e)
+	case *effect.FindOtherData:
+		return w.findOtherData(ctx, e)
 	case *effect.RequestLeases:
 		return w.requestLeases(ctx, e)
 	case action.Lease:
@@ -62,6 +64,8 @@ func (w *worker) executeCopy(ctx context.Context, e effect.Effect) error {
 		return w.updateReplicas(ctx, e)
 	case *effect.InspectVolumes:
 		return w.inspectVolumes(ctx, e)
+	case *effect.CheckArrival:
+		return w.checkArrival(ctx, e)
 	case *effect.DemoteVolumes:
 		return w.demote(ctx, e)
 	}

@@ -21,13 +21,24 @@ const scanPauseFactor = 100
 type cachedScan struct {
 	*policy.Find // nil if the volume is absent
 	nextScan     time.Time
+	tasks        uint64 // see describeAttempts
+}
+
+// describeAttempts returns a number that changes with each new task of the services that mount the volume.
+func describeAttempts(w *world.World, volume string) (sum uint64) {
+	for _, name := range w.Index.JobsMounting(volume) {
+		job := w.Index.Job(name)
+		if task := w.Index.Slot(job.Slot(0)); task != nil && !job.Lifecycle().Batch {
+			sum += uint64(job.Incarnation()) + task.Epoch()
+		}
+	}
+	return sum
 }
 
 // hasData reports whether leftover data was found. Anonymous volumes have an alert of their own.
 func (s cachedScan) hasData() bool { return s.Find != nil && s.HasData() && !s.Anonymous }
 
-// isDue reports whether the search should be repeated now. Only volumes with leftovers are searched again, because no
-// new leftovers appear while the agent runs.
+// isDue reports whether the search should be repeated now. Only volumes with leftovers are searched periodically.
 func (s cachedScan) isDue() bool {
 	return s.hasData() && !time.Now().Before(s.nextScan)
 }
@@ -36,7 +47,18 @@ func (s cachedScan) isDue() bool {
 // the same name elsewhere. It returns one alert condition per volume.
 func (in *inspector) checkFoundData(ctx context.Context, w *world.World, cache map[string]cachedScan) []alerts.Condition {
 	names := alerts.VolumesElsewhere(w)
+
+	// A user may have unpacked a backup here while the project was down, so a new task repeats the scan.
+	for name, scan := range cache {
+		if !scan.hasData() && scan.tasks != describeAttempts(w, name) {
+			delete(cache, name)
+		}
+	}
 	in.refreshScans(ctx, names, cache)
+	for name, scan := range cache {
+		scan.tasks = describeAttempts(w, name)
+		cache[name] = scan
+	}
 
 	var conditions []alerts.Condition
 	for _, name := range names {

@@ -55,6 +55,7 @@ type Manager struct {
 	trash     *trash.Bin
 	views     views
 	mounted   atomic.Pointer[map[string]core.Mounted] // the core's Mounted, for readers outside its lock
+	missing   atomic.Pointer[[]string]                // the node's disks that were not mounted at the last check
 	inspector *inspector
 	sizes     volumeSizes
 	searches  searchState
@@ -89,7 +90,7 @@ func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
 	m.inspector = m.newInspector()
 	m.loadMounts()
 	if m.canCopy {
-		m.setUpTransfers(files, tunnels)
+		m.setUpTransfers(diskGuard{FilesDriver: files, state: s}, tunnels)
 	}
 
 	m.registerHandlers()

@@ -85,6 +85,7 @@ func (m *Manager) writersToStop(ctx context.Context, e *effect.MigrateVolumes) (
 func (w *worker) migrateUnreplicated(ctx context.Context, e *effect.MigrateVolumes, target peer.ID) error {
 	report := w.progress()
 	e.Incarnations = map[string]int64{}
+	e.Moves = map[string]uint64{}
 	e.Existing = nil
 	for _, name := range slices.Sorted(maps.Keys(e.Volumes)) {
 		migration, err := w.openMigration(ctx, e, target, name)
@@ -101,6 +102,7 @@ func (w *worker) migrateUnreplicated(ctx context.Context, e *effect.MigrateVolum
 		e.Incarnations[name] = migration.Incarnation
 		if e.Last {
 			err = migration.Finish(ctx)
+			e.Moves[name] = migration.Move()
 		} else {
 			err = migration.Precopy(ctx, func(detail string) { report(api.Running, detail) })
 		}

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"slices"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/identity"
@@ -29,6 +31,7 @@ func (m *Manager) loadMounts() {
 
 	m.state.Update(func(c *core.Core) { c.Mounts.SetMounted(mounts) })
 	m.mounted.Store(&mounts)
+	m.findMissingDisks()
 }
 
 // readMounts decodes the file of saved mount points. After an error, it returns the part that it could decode.
@@ -60,7 +63,40 @@ func (m *Manager) findMounts(ctx context.Context, e *effect.FindMounts) error {
 			e.At[dir] = d.MountPoint(ctx, dir)
 		}
 	}
+	m.findMissingDisks()
 	return ctx.Err()
+}
+
+// findMissingDisks checks all disks that the node remembers. Until the next call, only the missing ones are polled.
+func (m *Manager) findMissingDisks() {
+	expected := m.mounted.Load()
+	if d := state.DriverWith[runtime.MountDriver](m.state); d != nil && expected != nil {
+		missing := (*expected)[core.NodeEntry].Disks.Missing(d.IsMounted)
+		m.missing.Store(&missing)
+	}
+}
+
+// A diskGuard keeps transfers from creating a volume's directory on a disk that is not mounted.
+type diskGuard struct {
+	runtime.FilesDriver
+	state *state.State
+}
+
+// MakeVolume implements [runtime.VolumeDriver].
+func (g diskGuard) MakeVolume(ctx context.Context, volume api.Volume, incarnation int64) (runtime.Volume, error) {
+	if err := g.state.CheckDisk(volume.Directory()); err != nil {
+		return runtime.Volume{}, err
+	}
+	return g.FilesDriver.MakeVolume(ctx, volume, incarnation)
+}
+
+// VolumeFiles implements [runtime.FilesDriver]. A directory below the bare mount point is not the volume's.
+func (g diskGuard) VolumeFiles(ctx context.Context, name string) (runtime.VolumeFiles, error) {
+	files, err := g.FilesDriver.VolumeFiles(ctx, name)
+	if err == nil && g.state.MissingDisk(files.BoundDir()) != "" {
+		return files, runtime.ErrNoDirectory
+	}
+	return files, err
 }
 
 // saveMounts saves the mount points of the disks that hold task data, so that tasks wait for these disks after a restart. It also updates
@@ -90,5 +126,10 @@ func (m *Manager) Unmounted() []string {
 	if expected == nil || d == nil {
 		return nil
 	}
-	return core.Unmounted(*expected, d.IsMounted)
+
+	points := core.Unmounted(*expected, d.IsMounted)
+	if missing := m.missing.Load(); missing != nil {
+		points = append(points, slices.DeleteFunc(slices.Clone(*missing), d.IsMounted)...)
+	}
+	return points
 }

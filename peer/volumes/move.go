@@ -94,6 +94,13 @@ type move struct {
 // starts without its data.
 func (mv *move) run(ctx context.Context) error {
 	w := mv.state.View()
+
+	// The task is already on the target, so there is nothing to transfer.
+	if volumes.WaitsOn(w, mv.slot, mv.target.ID) {
+		mv.note = "starts with the data that " + mv.target.Name + " has"
+		return mv.placeOnTarget(ctx)
+	}
+
 	if err := volumes.CheckMove(w, mv.slot, mv.target.ID, mv.withoutData); err != nil {
 		return err
 	}
@@ -173,11 +180,6 @@ func (mv *move) moveFromPrimaries(ctx context.Context, w *world.World, copies *w
 	partlyReachable := len(reachable) > 0 && len(unreachable) > 0
 	if partlyReachable && !mv.withoutData {
 		return mv.moveFromMixedPrimaries(ctx, w, reachable, unreachable)
-	}
-
-	// The task is already on the target and only waits for its disk, so there is nothing to transfer.
-	if w.AwaitsDisk(mv.slot, mv.target.ID) {
-		return mv.placeOnTarget(ctx)
 	}
 
 	if copies != nil {

@@ -27,6 +27,12 @@ func (m *Manager) localVolume(name string) volumes.LocalVolume {
 // restored from a backup, it also fails while the backed-up cluster still uses this node's engine. See
 // [volumes.MayTouchData].
 func (m *Manager) checkSafeToWrite(ctx context.Context, mounts ...api.Volume) error {
+	for _, mount := range mounts {
+		if err := m.state.CheckDisk(mount.Directory()); err != nil {
+			return err
+		}
+	}
+
 	use := volumes.ForeignUse{FormerCluster: m.checkFormerCluster(ctx)}
 	if use.FormerCluster == nil {
 		use.OtherCluster, use.LookupErr = m.findClusterConflict(ctx, mounts)

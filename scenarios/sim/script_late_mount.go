@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -23,7 +23,7 @@ var _ = register(Script{
 		"late-disk": func(s *Sim, h *host, st Step) { s.lateDisk(h, st.For) },
 	},
 	bugs: []Bug{
-		plant("below-mount", "a task waits until the disk with its data is mounted", core.Faults{Local: mountedAnyway}),
+		plant("below-mount", "a task waits until the disk with its data is mounted", core.Faults{Bug: planted.IgnoresMissingDisk}),
 	},
 })
 
@@ -70,6 +70,3 @@ func (s *Sim) checkDisk(h *host, c *runtime.Container) {
 		s.violate("hollow", "%s starts %s, whose disk is not mounted", h.name, c.Labels.Task())
 	}
 }
-
-// mountedAnyway is a planted bug that makes a node take every disk for mounted.
-func mountedAnyway(l *reconcile.State) { l.MissingDisk = nil }

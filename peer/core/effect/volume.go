@@ -96,6 +96,8 @@ type MigrateVolumes struct {
 
 	Unprepared bool // the target could not fetch what the tasks need; it is valid after an error
 
+	Moves map[string]uint64 // the ID of each volume's move, if Last is set and HasReplicas is not
+
 	Incarnations map[string]int64 // the incarnation that each volume has on the target
 	Existing     []string         // volumes of these names that the target had already, and that stay as they are
 	SnapshotTime time.Time        // the instant of the data on the target, if HasReplicas and Last are set

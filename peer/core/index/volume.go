@@ -77,6 +77,14 @@ func (x *Index) JobsMounting(name string) (out []string) {
 	return slices.Compact(out)
 }
 
+// JobsWithSource lists the names of the jobs that may mount the named volume or host path.
+func (x *Index) JobsWithSource(source string) (names []string) {
+	for _, job := range x.jobsThatMayUse(source) {
+		names = append(names, job.Spec.Name)
+	}
+	return names
+}
+
 // jobsThatMayUse lists the jobs that name the volume, or have a template that may match it.
 func (x *Index) jobsThatMayUse(volume string) []*record.Job {
 	return append(x.Find(byVolume, volume), x.Find(byVolume, templatedVolume)...)

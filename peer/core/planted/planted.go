@@ -94,6 +94,7 @@ const (
 
 	SkipsGate          // starts a task whatever its mounts have, and wherever its volumes are
 	StartsOnOldData    // starts a task on data that was left behind or given up
+	IgnoresMissingDisk // starts a task below a mount point at which nothing is mounted
 	HidesFoundVolumes  // places a task without regard to the data that the search has found
 	SkipsSlowBidders   // places a task with a new volume without waiting for slow nodes to search for it
 	ForgetsFoundData   // starts a task that waits for a choice of data as soon as one of the candidates misses a search
@@ -149,6 +150,7 @@ const (
 	IgnoresForeignWriters // starts a service although a container that orch did not start runs it on the same data
 	AssumesNoWriters      // takes a failed search for such containers to mean that there are none
 	StopsForBlockedMove   // stops a task for a move although its volume has another writer or cannot be sent
+	IgnoresRivals         // starts a service although another project runs it on the same data; the tests of commands catch this one
 	IgnoresMissingNetwork // ranks a node without a task network like any other; the tests of package peer catch this one
 
 	// Autoscaling.

@@ -104,6 +104,8 @@ func (r *Reason) Kind() Kind {
 		return KindNotWanted
 	case SecondWriter:
 		return KindSecondWriter
+	case SharedData, SameProgram:
+		return KindSharedData
 	case WritersUnknown:
 		return KindWritersUnknown
 	case FirstPlacement:

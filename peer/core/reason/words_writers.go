@@ -16,6 +16,30 @@ const (
 	WriterDropsVolumes Code = "Docker deletes its anonymous volumes when it stops, unless you first run: docker create --volumes-from %s %s"
 )
 
+// The findings of the check before a start.
+const (
+	StartAnyway Code = "%s. To start on this data anyway, run: orch move %s %s"
+
+	SharedData     Code = "job %s can also write to %s"
+	SameProgram    Code = "job %s runs the same image and command on %s; two instances of a database would corrupt it"
+	SecondInstance Code = "job %s runs the same image and command on %s, and two instances of a database would corrupt it. " +
+		"To replace that job, run: orch stop %[1]s"
+
+	VolumeOfOthers Code = "volume %s on %s has the data of %s, and volume %[1]s on %[4]s has other data. " +
+		"To use the data on %[4]s, copy it to a volume with another name, and mount that"
+	DirectoryOfOthers Code = "directory %s on %s has the data of %s, and %[1]s on %[4]s has other files. " +
+		"To use the files on %[4]s, deploy there from another path, or without x-orch-copies"
+	DataAppeared Code = "volume %s on %s was filled outside orch after the last start on %s. " +
+		"To use the data on %[2]s, run: orch move %[4]s %[2]s --without-data"
+	VolumeReverted   Code = "volume %s on %s is older than the data that was moved there, as after a restore of the host"
+	UseNewerLeftover Code = "to use the newer data on %s, run: orch move %s %[1]s --without-data"
+
+	OnlyLeftover Code = "the current data of volume %s was removed, and %s has only an outdated version. " +
+		"To find the removed data, run: orch volume ls --deleted; to start with the outdated data, run: orch move %s %[2]s"
+	BelowMissingDisk Code = "nothing is mounted at %s on %s. Mount the disk, or to use the directory without it, " +
+		"run there: mount --bind %[1]s %[1]s"
+)
+
 // The commands that stop such a container for good.
 const (
 	RunStopContainer    = "docker stop %s"
@@ -27,5 +51,6 @@ const (
 const (
 	KindAwaitsWriter        = Kind(api.ReasonAwaitsWriter)
 	KindSecondWriter   Kind = "second_writer"
+	KindSharedData     Kind = "shared_data"
 	KindWritersUnknown Kind = "writers_unknown"
 )

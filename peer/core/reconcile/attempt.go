@@ -363,9 +363,9 @@ func (s *State) reconcileNoContainer(key record.SlotKey, attempt *record.Assignm
 
 // startOverdue reports whether the attempt has exceeded its start timeout without running. The timeout counts from the
 // last change to the record, so pull progress extends it. It does not apply while the attempt waits for a shared
-// network, for capacity or for another writer.
+// network, for capacity, for another writer or for a disk.
 func (s *State) startOverdue(key record.SlotKey, attempt *record.Assignment) bool {
-	if attempt.State == api.Running || attempt.AwaitsNetwork() || attempt.AwaitsPreemption() || attempt.AwaitsWriter() {
+	if attempt.State == api.Running || attempt.AwaitsNetwork() || attempt.AwaitsPreemption() || attempt.AwaitsWriter() || attempt.AwaitsDisk() {
 		return false
 	}
 	timeout := time.Duration(s.Jobs.Get(key.Job).Spec.StartTimeout)

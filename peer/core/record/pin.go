@@ -75,9 +75,26 @@ type Pin struct {
 	LeftBehind []LeftData `json:"left,omitempty"`  // older data of the slot on other nodes
 	ExpiresAt  time.Time  `json:"forget,omitzero"` // when the pin expires, since its job was removed; zero while the job exists
 
+	// Override is the wait that a user has ended for the attempt in Stamp.Mid. The node clears it when it starts the task.
+	Override Override `json:"override,omitempty"`
+
 	Key     PinKey       `json:"-"`
 	Stamp   gossip.Stamp `json:"-"`
 	Removed bool         `json:"-"`
+}
+
+// An Override names what a user accepts by moving a waiting task to the node where it waits.
+type Override string
+
+// The overrides.
+const (
+	OverrideDisk Override = "disk" // see [Assignment.AwaitsDisk]
+	OverrideData Override = "data" // see [Assignment.AwaitsOverride]
+)
+
+// Overrides reports whether the pin was written with this override for the attempt. Either may be nil.
+func (p *Pin) Overrides(kind Override, attempt *Assignment) bool {
+	return p != nil && attempt != nil && p.Override == kind && p.Stamp.Mid == PinMid(attempt.Key, attempt.Epoch())
 }
 
 // PinKind declares the records h/JOB/SLOT.

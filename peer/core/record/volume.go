@@ -73,6 +73,12 @@ type Volume struct {
 	// if orch did not create the volume, or if the volume has been removed and its data deleted.
 	Incarnation int64 `json:"made,omitempty"`
 
+	// Superseded marks a leftover whose successor was removed. No task starts on it until a user chooses it. LeftAt does not prove
+	// this, because earlier releases let tasks use such a volume again without clearing the time.
+	Superseded bool `json:"superseded,omitempty"`
+	// Arrival is the ID of the move that brought this primary's data, or 0. The node stores the same ID beside the data.
+	Arrival uint64 `json:"arrival,omitempty,string"`
+
 	// Replica says that this volume is a copy, which the primary's node keeps up to date. Priority is [PriorityGivenUp] then, so that
 	// nodes of version 0.2.0, which know no copies, start no task on it either.
 	Replica bool `json:"copy,omitempty"`
@@ -222,14 +228,14 @@ func PrimaryOf(records []*Volume) *Volume {
 	return nil
 }
 
-// LacksPrimary reports whether a volume has copies, but no primary that its tasks still use. The records are those of one name,
-// sorted by [PrimaryFirst].
+// LacksPrimary reports whether a volume has copies or leftovers, but no primary that its tasks still use. The records are those of one
+// name, sorted by [PrimaryFirst].
 func LacksPrimary(records []*Volume) bool {
 	hasCopies := slices.ContainsFunc(records, func(v *Volume) bool { return v.Replica })
-	if !hasCopies {
-		return false
-	}
 	primary := PrimaryOf(records)
+	if !hasCopies {
+		return primary != nil && primary.Superseded
+	}
 	return primary == nil || primary.TasksMovedAway() || primary.IsPlaceholder()
 }
 

@@ -95,6 +95,8 @@ func (v *Volume) Promote(priority int) {
 	v.MayBeEmpty = true
 
 	// Clear how the volume was used.
+	v.Superseded = false
+	v.Arrival = 0
 	v.Filling = Filling{}
 	v.OnNetworkStorage = false
 	v.Unused = false

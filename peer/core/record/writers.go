@@ -1,9 +1,11 @@
 package record
 
-import "github.com/exitae337/orchestergo/peer/core/reason"
+import (
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+)
 
-// Writers is the part of an [Assignment] about containers that orch did not start, and that can
-// write to the task's data.
+// Writers is the part of an [Assignment] about other writers of the task's data.
 type Writers struct {
 	// ColdStart is set if the service was not running on this data before the attempt. Such an attempt
 	// can wait for another writer without causing an outage.
@@ -11,7 +13,16 @@ type Writers struct {
 	// Warning describes the container beside which the task was started, for as long as both run.
 	Warning string      `json:"warning,omitempty"`
 	Kind    reason.Kind `json:"code,omitempty"` // of Warning
+
+	// Overridable says that the attempt waits for something that [OverrideData] accepts.
+	Overridable bool `json:"overridable,omitempty"`
+	// OtherData is the node whose unrecorded data causes that wait, or "".
+	OtherData api.NodeID `json:"other_data,omitempty"`
 }
+
+// AwaitsOverride reports whether the attempt waits because its node has evidence of other data, or
+// of another job that runs the same database.
+func (a *Assignment) AwaitsOverride() bool { return a.AwaitsWriter() && a.Writers.Overridable }
 
 // SetWarning records a warning with its kind. Nil clears the warning.
 func (w *Writers) SetWarning(warning *reason.Reason) {

@@ -154,6 +154,9 @@ func whyDataUnavailable(w *world.World, job *record.Job, key record.SlotKey) *re
 // describeUnavailableDataNodes explains that a task cannot start because no node with its data is available, and lists the
 // user's recovery options.
 func describeUnavailableDataNodes(w *world.World, job *record.Job, key record.SlotKey, holders *world.Holders) *reason.Reason {
+	if holders.Why.Is(reason.OnlyLeftover) {
+		return holders.Why
+	}
 	if holders.Why.Is(reason.OnlyReplicas) {
 		if advice := adviseUsingCopy(w, job, key); advice != nil {
 			return reason.Combine(holders.Why, advice)

@@ -50,7 +50,7 @@ type Promoted struct {
 // converted the copies listed in promoted into regular volumes. All other data is treated as in [Manager.Move].
 func (m *Manager) MoveToReplica(key record.SlotKey, target api.Node, promoted Promoted, now time.Time) ([]gossip.Record, error) {
 	w := m.host.World(now)
-	if w.AwaitsDisk(key, target.ID) {
+	if WaitsOn(w, key, target.ID) {
 		return m.moveHere(key, w.AssignmentOf(key), target, now)
 	}
 
@@ -348,12 +348,30 @@ func primariesOnOtherEngines(w *world.World, volumes []string, engine string) (n
 	return names
 }
 
-// moveHere handles a move to the node on which the slot is already waiting for an unmounted disk. It returns a pin that lets the task start
-// with whatever data is there.
+// WaitsOn reports whether the node has the slot's task, and holds it back for a reason that a user can override.
+func WaitsOn(w *world.World, key record.SlotKey, node api.NodeID) bool {
+	task := w.AssignmentOf(key)
+	return task != nil && task.Owner() == node && (task.AwaitsDisk() || task.AwaitsOverride())
+}
+
+// moveHere handles a move to the node on which the slot is already waiting. It returns a pin that lets the task start with whatever data
+// is there.
 func (m *Manager) moveHere(key record.SlotKey, task *record.Assignment, target api.Node, now time.Time) ([]gossip.Record, error) {
 	next := &record.Pin{Node: target.ID, NodeName: target.Name, Key: key.PinKey()}
 	if old := m.index.Pins[key.PinKey()]; old != nil {
 		*next = *old
+	}
+
+	// A pin without a node would expire, and a tombstone has no content.
+	if next.Node == "" {
+		next.Node = target.ID
+		next.NodeName = target.Name
+		next.Removed = false
+	}
+
+	next.Override = record.OverrideData
+	if task.AwaitsDisk() {
+		next.Override = record.OverrideDisk
 	}
 	next.Stamp = gossip.Stamp{Major: next.Stamp.Major + 1, Mid: record.PinMid(key, task.Epoch()), Minor: 1, Writer: string(m.writer)}
 	r, err := next.Record(now)

@@ -226,7 +226,7 @@ func (m *Manager) removeWith(
 	if len(removals) == 0 {
 		return nil, world.VolumeNotFound(name)
 	}
-	return record.EncodeVolumes(removals, now)
+	return record.EncodeVolumes(m.withLeftoverBarred(removals), now)
 }
 
 // checkNotInUse returns an error if a volume cannot be removed from one node because its data there is in use. The jobs

@@ -94,7 +94,7 @@ func storageHolders(w *World, job *record.Job, key record.SlotKey) *Holders {
 	for _, name := range job.Spec.BindingVolumes(key.Slot) {
 		if w.LacksPrimary(name) {
 			// Any node would start the task empty, or on old data.
-			return &Holders{Why: reason.New(reason.OnlyReplicas, name)}
+			return &Holders{Why: w.DescribeMissingPrimary(name, key)}
 		}
 		if why := w.WhyOldPrimaryMayWrite(name, key); why != nil {
 			// Two writers would diverge.

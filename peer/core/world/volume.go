@@ -64,10 +64,18 @@ func volumeOnLastOwner(w *World, key record.SlotKey, name string) *record.Volume
 	return nil
 }
 
-// LacksPrimary reports whether a user has removed the named volume's primary while copies remain. No task may then
+// LacksPrimary reports whether a user has removed the named volume's primary while copies or leftovers remain. No task may then
 // start with the volume, because it would get an empty volume or outdated data.
 func (w *World) LacksPrimary(name string) bool {
 	return w.Volumes != nil && record.LacksPrimary(w.Volumes(name))
+}
+
+// DescribeMissingPrimary says what is left of a volume that lacks its primary, for the slot that waits.
+func (w *World) DescribeMissingPrimary(name string, key record.SlotKey) *reason.Reason {
+	if left := w.PrimaryOf(name); left != nil && left.Superseded {
+		return reason.New(reason.OnlyLeftover, name, w.NameOf(w.NodeOfVolume(left)), key)
+	}
+	return reason.New(reason.OnlyReplicas, name)
 }
 
 // HasData reports whether the named volume has data that its tasks must keep using. It returns false for a volume not

@@ -48,12 +48,15 @@ func (rq *Requests) servePath(_ context.Context, r rpc.PathRequest) (api.NodePat
 	}
 	found := contentOf(r.Path)
 	if found == api.PathMissing && r.Create {
+		if err := rq.state.CheckDisk(r.Path); err != nil {
+			return api.NodePath{}, api.Errorf(api.Invalid, "%v", err)
+		}
 		if err := os.MkdirAll(r.Path, 0o755); err != nil {
 			return api.NodePath{}, api.Errorf(api.Invalid, "node %s: %v", rq.cfg.Name, err).
 				WithHint("create the directory %s on node %s manually, and try again", r.Path, rq.cfg.Name)
 		}
 	}
-	return api.NodePath{Found: found}, nil
+	return api.NodePath{Found: found, MissingDisk: rq.state.MissingDisk(r.Path)}, nil
 }
 
 // contentOf returns what this machine has at path.

@@ -21,6 +21,8 @@ func (pc *placer) dropRecordedAdoptions(ctx context.Context, c console.Client) (
 		return nil, fmt.Errorf("cannot list volumes: %w", err)
 	}
 
+	pc.warnOfNameClashes(records)
+
 	inCluster := map[string]bool{}
 	for _, record := range records {
 		if record.Used || record.Path != "" {

@@ -53,22 +53,27 @@ func (dc *dataChecker) checkData(ctx context.Context, c console.Client) error {
 	if dc.site.remote || dc.site.host.ID != dc.site.connected.ID {
 		return nil
 	}
-	if err := dc.checkPlaceholderDirs(); err != nil {
+	if err := dc.checkFormerDirs(ctx, c); err != nil {
 		return fmt.Errorf("cannot deploy %s: %w", dc.plan.Project, err)
 	}
 	return nil
 }
 
-// checkPlaceholderDirs fails if a service would start using a local directory that is only an empty placeholder, because
-// this host has a copy of the volume and not the primary. The cluster cannot detect this if the project has been both moved
+const previousPathHint = "deploy the project from its previous path, with x-orch-copies set on the service"
+
+// checkFormerDirs fails if a service would start using a local directory that is empty or outdated, because this host has
+// a copy or a leftover of the volume and not the primary. The cluster cannot detect this if the project has been both moved
 // and renamed.
-func (dc *dataChecker) checkPlaceholderDirs() error {
+func (dc *dataChecker) checkFormerDirs(ctx context.Context, c console.Client) error {
 	for _, s := range dc.plan.Services {
 		for _, dir := range dc.newDataDirs(s) {
 			if isPlaceholder(dir) {
 				text := fmt.Sprintf("%s would start with the empty directory %s: this host has a copy of the data, not the primary",
 					s.Name, dir)
-				return preview.OtherData(text, "deploy the project from its previous path, with x-orch-copies set on the service")
+				return preview.OtherData(text, previousPathHint)
+			}
+			if err := dc.checkRenamedLeftover(ctx, c, s.Name, dir); err != nil {
+				return err
 			}
 		}
 	}
@@ -92,9 +97,7 @@ func isPlaceholder(dir string) bool {
 	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
 		return false
 	}
-	parent := paths.Parent{Data: filepath.Base(dir)}
-	_, err := os.Lstat(filepath.Join(filepath.Dir(dir), parent.Sibling(paths.ReplicaDir)))
-	return err == nil
+	return hasSibling(dir, paths.ReplicaDir)
 }
 
 // When a project is removed, the cluster forgets it, but its directories remain. Before a new service starts with an empty directory, the

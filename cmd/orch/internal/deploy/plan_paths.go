@@ -325,16 +325,22 @@ func hasFiles(dir string) bool {
 // inspectPath asks a node what exists at a host path. If request.Create is set, the node also creates a missing
 // directory, and the result describes the path before that.
 func inspectPath(ctx context.Context, c console.Client, request api.PathRequest) (api.PathContent, error) {
+	answer, err := preparePath(ctx, c, request)
+	return answer.Found, err
+}
+
+// preparePath is like inspectPath, but returns the node's whole answer.
+func preparePath(ctx context.Context, c console.Client, request api.PathRequest) (api.NodePath, error) {
 	preparer, err := console.As[api.PathPreparer](c)
 	if err != nil {
-		return pathUnknown, err
+		return api.NodePath{Found: pathUnknown}, err
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	answer, err := preparer.PreparePath(ctx, request)
 	if api.CodeOf(err) == api.NotFound {
-		return answer.Found, api.Errorf(api.NotSupported, "the connected node runs an older version of orch")
+		return answer, api.Errorf(api.NotSupported, "the connected node runs an older version of orch")
 	}
-	return answer.Found, err
+	return answer, err
 }

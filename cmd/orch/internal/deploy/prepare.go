@@ -77,16 +77,26 @@ func (pr *preparer) makeDirs(ctx context.Context, c console.Client) error {
 		pr.rememberLocation()
 		return nil
 	}
-	return pr.makeLocalDirs()
+	return pr.makeLocalDirs(ctx, c)
 }
 
 // makeLocalDirs creates the missing directories that services mount on this machine.
-func (pr *preparer) makeLocalDirs() error {
+func (pr *preparer) makeLocalDirs(ctx context.Context, c console.Client) error {
 	for _, s := range pr.plan.Services {
 		for _, dir := range s.Dirs {
 			if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
 				continue
 			}
+
+			point, err := pr.missingDisk(ctx, c, dir)
+			if err != nil {
+				return fmt.Errorf("cannot check the disk of %s: %w", dir, err)
+			}
+			if point != "" {
+				pr.report.Warnf("%s was not created, because nothing is mounted at %s", dir, point)
+				continue
+			}
+
 			if err := os.MkdirAll(dir, 0o755); err != nil {
 				return fmt.Errorf("cannot create the directory that %s mounts: %w", s.Name, err)
 			}
@@ -94,6 +104,16 @@ func (pr *preparer) makeLocalDirs() error {
 		}
 	}
 	return nil
+}
+
+// missingDisk returns the mount point of a missing disk that should hold a directory of the project's
+// host, or "". A node that is too old or not allowed to look knows of no disk.
+func (pr *preparer) missingDisk(ctx context.Context, c console.Client, dir string) (string, error) {
+	answer, err := preparePath(ctx, c, api.PathRequest{Node: string(pr.site.host.ID), Path: dir})
+	if isRejection(err) {
+		return "", nil
+	}
+	return answer.MissingDisk, err
 }
 
 // rememberLocation saves the plan's node directory, so that later deploys can look for data there. Errors are ignored, because they only

@@ -145,6 +145,7 @@ type gate struct {
 
 // gateFacts is the part of [world.World] that a gate uses.
 type gateFacts interface {
+	DescribeMissingPrimary(name string, k record.SlotKey) *reason.Reason
 	DescribeVolume(v *record.Volume) *reason.Reason
 	FencingPin(j *record.Job, k record.SlotKey) *record.Pin
 	LacksPrimary(name string) bool
@@ -235,7 +236,7 @@ func (g gate) volumeVerdict(name string) (DataState, *reason.Reason) {
 // reason is nil if the task may start.
 func (g gate) bindingVolumeVerdict(name string) (DataState, *reason.Reason) {
 	if g.facts.LacksPrimary(name) {
-		return DataElsewhere, reason.New(reason.OnlyReplicas, name)
+		return DataElsewhere, g.facts.DescribeMissingPrimary(name, g.slot)
 	}
 
 	// Two primaries would diverge, so the lease of the old one has to end first.

@@ -63,7 +63,8 @@ func IsColdStart(job *record.Job, previous *record.Assignment) bool {
 type WriterSearch struct {
 	Node    string // the name of the node
 	Writers []runtime.ForeignWriter
-	Err     error // why the writers are unknown
+	Err     error    // why the writers are unknown
+	Sharers []Sharer // the writers that orch did start
 }
 
 // WhyWait returns why a cold start (see [IsColdStart]) has to wait, or nil.
@@ -92,7 +93,7 @@ func (s WriterSearch) Warning(spec *api.Job) *reason.Reason {
 			return reason.New(reason.OtherWriter, writer.Name, s.Node, writer.Data)
 		}
 	}
-	return nil
+	return WarnOfSharers(s.Sharers)
 }
 
 // describeDuplicate names the first writer that runs the job's image, says what stopping it would

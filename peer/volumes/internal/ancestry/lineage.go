@@ -85,6 +85,14 @@ func AddMove(parent *paths.Parent) (Lineage, error) {
 	return stored.Moves, parent.SaveMeta(paths.LineageFile, stored)
 }
 
+// WasLeftBefore reports whether this node has sent a volume's data away, and the data has not been
+// through the move that brought the volume back. The host was then restored to an earlier state.
+func WasLeftBefore(parent *paths.Parent, arrival Move) (bool, error) {
+	stored, err := loadLineage(parent)
+	isComplete := len(stored.Moves) < maxMoves
+	return stored.Fingerprint != "" && isComplete && !stored.Moves.Has(arrival), err
+}
+
 // SupersededBy checks whether the local data of a volume is just a leftover from moving it to another node, and so is safe
 // to replace. newer lists the moves that the replacement has been through. It returns the ID of the move that left the
 // data behind, or zero if there is no proof.

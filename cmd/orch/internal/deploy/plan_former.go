@@ -1,0 +1,71 @@
+package deploy
+
+// This file checks the data of new services against the volumes of other and former projects.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
+	"github.com/exitae337/orchestergo/peer/volumes/paths"
+)
+
+// warnOfNameClashes warns if a volume that is named after this project belongs to another one. The
+// volume db_data of shop has the same name as the volume data of shop_db.
+func (pc *placer) warnOfNameClashes(records []api.VolumeCopy) {
+	project := pc.plan.Project
+	for _, volume := range records {
+		isOfOther := volume.Used && volume.Project != "" && volume.Project != project
+		if !isOfOther || !strings.HasPrefix(volume.Name, project+"_") || !strings.HasPrefix(volume.Name, volume.Project+"_") {
+			continue
+		}
+
+		for _, s := range pc.plan.Services {
+			if s.Job.DeclaresVolume(volume.Name) && !slices.Contains(volume.Jobs, s.Job.Name) {
+				pc.report.Warnf("%s uses the volume %s of project %s; to give it a separate volume, rename the volume in the Compose file",
+					s.Name, volume.Name, volume.Project)
+			}
+		}
+	}
+}
+
+// checkRenamedLeftover fails if a local directory is what a move has left on this host. The cluster
+// knows it only by its former path, but the move's metadata file was renamed along with the project.
+func (dc *dataChecker) checkRenamedLeftover(ctx context.Context, c console.Client, service, dir string) error {
+	if !hasSibling(dir, string(paths.LineageFile)) {
+		return nil
+	}
+	records, err := readVolumes(ctx, c)
+	if err != nil {
+		return fmt.Errorf("cannot list volumes: %w", err)
+	}
+
+	for _, left := range records {
+		if left.Used || left.Node != dc.site.host.ID || filepath.Base(left.Directory) != filepath.Base(dir) {
+			continue
+		}
+
+		_, err := os.Stat(left.Directory)
+		current := slices.IndexFunc(records, func(volume api.VolumeCopy) bool { return volume.Name == left.Name && volume.Used })
+		if errors.Is(err, os.ErrNotExist) && current >= 0 {
+			text := fmt.Sprintf("%s would start with outdated files in %s: the data has moved to %s on node %s",
+				service, dir, left.Directory, records[current].NodeName)
+			return preview.OtherData(text, previousPathHint)
+		}
+	}
+	return nil
+}
+
+// hasSibling reports whether orch keeps the named file or directory beside a volume's host directory.
+func hasSibling(dir, name string) bool {
+	parent := paths.Parent{Data: filepath.Base(dir)}
+	_, err := os.Lstat(filepath.Join(filepath.Dir(dir), parent.Sibling(name)))
+	return err == nil
+}

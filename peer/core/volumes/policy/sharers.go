@@ -1,0 +1,143 @@
+package policy
+
+// This file decides what a task does about the services of other jobs that write to its data. For
+// containers that orch did not start, see [WriterSearch].
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// A Sharer is a service that writes to the same data as a task of another job.
+type Sharer struct {
+	Job          string
+	Data         string // the volume or directory
+	SameProgram  bool   // both have the same image repository, command, source and target
+	OtherProject bool
+}
+
+// IsRival reports whether the task and the sharer look like two instances of one database.
+func (s Sharer) IsRival() bool { return s.SameProgram && s.OtherProject }
+
+// Pair identifies the sharing of the data with the given job, whichever of the two starts first.
+func (s Sharer) Pair(job string) string {
+	return min(job, s.Job) + " " + max(job, s.Job) + " " + s.Data
+}
+
+// Sharers lists the running services that write to the data of a task on this node, sorted by job.
+// Of several new services that start at once, only those count that have passed their check.
+func Sharers(w *world.World, spec *api.Job, slot int, hasPassed func(*record.Assignment) bool) (all []Sharer) {
+	mounts := WrittenMounts(spec, slot)
+	if len(mounts) == 0 {
+		return nil
+	}
+
+	// The task of a removed job may still be stopping, and a job has no unfinished task between two attempts.
+	names := slices.Collect(w.Index.UnfinishedJobs())
+	for _, mount := range mounts {
+		names = append(names, w.Index.JobsWithSource(mount.Source)...)
+	}
+	slices.Sort(names)
+
+	for _, name := range slices.Compact(names) {
+		job := w.Index.Job(name)
+		if job == nil || name == spec.Name || !isService(&job.Spec) || len(job.Spec.Volumes) == 0 {
+			continue
+		}
+
+		sharer := Sharer{Job: name, OtherProject: OwnerOf(spec) != OwnerOf(&job.Spec)}
+		for _, task := range w.Index.Slots.Get(name) {
+			if isServing(job, task, hasPassed) {
+				sharer.compare(spec, mounts, job.SpecOfTask(task), mountsHere(w, job, task))
+			}
+		}
+		if sharer.Data != "" {
+			all = append(all, sharer)
+		}
+	}
+	return all
+}
+
+// OwnerOf returns a job's project. A job outside all projects is a project of its own.
+func OwnerOf(spec *api.Job) string { return cmp.Or(spec.Project(), "job "+spec.Name) }
+
+// isServing reports whether a service's task runs, or will start without waiting for other writers.
+func isServing(job *record.Job, task *record.Assignment, hasPassed func(*record.Assignment) bool) bool {
+	if !task.State.Final() {
+		return !task.YieldsToWriters() || hasPassed(task)
+	}
+	return isWanted(job, task) && task.State != api.Complete && !IsColdStart(job, task)
+}
+
+func isWanted(job *record.Job, task *record.Assignment) bool {
+	return task.Key.Incarnation == job.Incarnation() && job.WantsSlot(task.Key.Slot)
+}
+
+// mountsHere returns the written mounts of a task that refer to the same data on this node. A task
+// on another host follows its named volumes here, as in a failover, or shares them over the network.
+func mountsHere(w *world.World, job *record.Job, task *record.Assignment) []api.Volume {
+	mounts := WrittenMounts(job.SpecOfTask(task), task.Key.Slot)
+	if isSameHost(w, task.Owner(), w.Self) {
+		return mounts
+	}
+	if !isWanted(job, task) || job.Lifecycle().Global {
+		return nil
+	}
+
+	return slices.DeleteFunc(mounts, func(mount api.Volume) bool {
+		primary := w.PrimaryOf(mount.Source)
+		isHere := primary != nil && primary.Key.Engine == w.Engine
+		return !isHere && !mount.Anywhere()
+	})
+}
+
+// compare notes in the sharer what the mounts of two tasks have in common.
+func (s *Sharer) compare(spec *api.Job, mounts []api.Volume, other *api.Job, otherMounts []api.Volume) {
+	shared := api.Job{Volumes: mounts}.BothWrite(api.Job{Volumes: otherMounts})
+	if shared == "" || s.SameProgram {
+		return
+	}
+	s.Data = max(s.Data, shared) // whatever the order of the tasks
+
+	sameCommand := slices.Equal(spec.Command, other.Command) && slices.Equal(spec.Entrypoint, other.Entrypoint)
+	if !sameCommand || !runtime.SameRepository(spec.Image, other.Image) {
+		return
+	}
+
+	// The smallest match names the data, so that both jobs arrive at the same name.
+	var matches []string
+	for _, a := range mounts {
+		for _, b := range otherMounts {
+			sameSource := a.Source == b.Source || cmp.Or(a.Directory(), a.Source) == cmp.Or(b.Directory(), b.Source)
+			if sameSource && a.Target == b.Target {
+				matches = append(matches, min(a.Source, b.Source))
+			}
+		}
+	}
+	if len(matches) > 0 {
+		s.Data = slices.Min(matches)
+		s.SameProgram = true
+	}
+}
+
+// WarnOfSharers returns the warning for a task that runs beside the sharers, or nil. Different
+// programs of one project share their data by design.
+func WarnOfSharers(sharers []Sharer) *reason.Reason {
+	for _, sharer := range sharers {
+		if sharer.SameProgram {
+			return reason.New(reason.SameProgram, sharer.Job, sharer.Data)
+		}
+	}
+	for _, sharer := range sharers {
+		if sharer.OtherProject {
+			return reason.New(reason.SharedData, sharer.Job, sharer.Data)
+		}
+	}
+	return nil
+}
