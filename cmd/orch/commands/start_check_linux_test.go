@@ -85,7 +85,7 @@ func TestStartCheckSecondDatabase(t *testing.T) {
 
 		r.must("run --name worker -v app:/d pg work", "job blog-db can also write to app")
 		r.must("run --name other -v app:/elsewhere pg", "can also write to app")
-		r.must(blog + "run -d db")
+		r.must(blog + "run -d db psql")
 
 		// Neither the gap of a restart nor a reboot lets the second one in.
 		r.run(news + "up -d --wait")
@@ -103,7 +103,7 @@ func TestStartCheckSecondDatabase(t *testing.T) {
 
 func TestStartCheckAdmitsOneOfTwoAtOnce(t *testing.T) {
 	for bug, want := range map[planted.Bug]int{0: 1, planted.IgnoresRivals: 2} {
-		withVolumes(t, func(t *testing.T, r *volumeRig) {
+		withSearch(t, fmt.Sprint(want, " start"), func(t *testing.T, r searchRig) {
 			r.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = bug })
 			r.Pass(10 * time.Second)
 
@@ -185,9 +185,23 @@ func TestStartCheckLeftover(t *testing.T) {
 	})
 }
 
+func TestStartCheckLeftoverForOneOffCommand(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.must("volume create app --node n0")
+		r.must("run --name db -v app:/d pg")
+		r.must("move db.0 n1")
+		r.must("rm db")
+		r.must("volume rm app --node n1")
+
+		r.run("run --rm --name x -v app:/d pg true").Want(t, exit.NoExec, "orch move x.0 n0")
+		r.must("move x.0 n0")
+		r.must("run --rm -v app:/d pg true")
+	})
+}
+
 func TestStartCheckRevertedHost(t *testing.T) {
 	for command, node := range map[string]int{"move db.0 n0": 0, "move db.0 n1 --without-data": 1} {
-		withVolumes(t, func(t *testing.T, r *volumeRig) {
+		withSearch(t, command, func(t *testing.T, r searchRig) {
 			r.must("volume create app --node n0")
 			r.must("run --name db -v app:/d pg")
 			r.write(0, "app", "n0")
@@ -228,7 +242,7 @@ func TestStartCheckVolumeOfAnotherProject(t *testing.T) {
 		const both = "volume app on n0 has the data of blog, and volume app on n1 has other data"
 		r.run(wiki + "up -d --wait")
 		r.wantWait("wiki-db", both, "job blog-db runs")
-		r.must("run -d --name migrate --type batch --restart no --on-partition freeze --label orch.project=wiki -v app:/d pg migrate")
+		r.must("run -d --name migrate --type batch --restart no --label orch.project=wiki -v app:/d pg migrate")
 		r.must(blog + "down")
 		r.Crash(r.Nodes[1])
 		r.wantWait("wiki-db", both)
@@ -294,7 +308,7 @@ func TestStartCheckMissingDisk(t *testing.T) {
 	jobs := map[string]string{
 		"backup":  "--schedule @daily -v /mnt/disk:/d:ro",
 		"parent":  "--type batch -v /mnt:/d:ro",
-		"once":    "--type batch --restart no --on-partition freeze -v /mnt/disk/sub:/d",
+		"once":    "--type batch --restart no -v /mnt/disk/sub:/d",
 		"renamed": "-v /mnt/disk:/d",
 		"cache":   "-v /mnt/disk/cache:/d --scratch /d",
 	}
@@ -312,7 +326,8 @@ func TestStartCheckMissingDisk(t *testing.T) {
 			r.wantWait(name, missing)
 		}
 		r.wantAlertOf("backup")
-		t.Logf("%+v", r.run("run --rm -v /mnt/disk:/d"+onFirstNode+"--timeout 1m x"))
+		r.run("run --rm --name x -v /mnt/disk:/d"+onFirstNode+"--timeout 20s x").Want(t, exit.NoExec, missing, "orch move x.0 n0")
+		r.run("run --name y -v /mnt/disk:/d"+onFirstNode+"--timeout 20s y").Want(t, exit.Waiting, missing, "orch move y.0 n0")
 
 		r.Nodes[0].Engine.Mount("/mnt/disk", true)
 		for name := range jobs {

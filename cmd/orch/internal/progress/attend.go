@@ -18,6 +18,7 @@ const answerWait = 15 * time.Second
 func (j *Job) UntilAttended(ctx context.Context) error {
 	var s Status
 	var blocked refusal
+	var warned string
 	stuck := false // must be seen twice, since a task looks stuck for a moment between two attempts
 	runs, begun := false, j.Now()
 	err := j.Poll(ctx, func(ctx context.Context) (done bool, err error) {
@@ -35,6 +36,16 @@ func (j *Job) UntilAttended(ctx context.Context) error {
 		outcome := s.Outcome()
 		if len(s.Tasks) == 1 && s.Tasks[0].ReasonCode == api.ReasonAwaitsAnswer && j.Now().Sub(begun) < answerWait {
 			outcome = Changing
+		}
+
+		// The override that the node offers works only while the task exists, so the command keeps waiting.
+		if why := s.whyHeldBack(); why != "" {
+			if why != warned {
+				j.clear()
+				j.Report().Warnf("%s: %s", s.Tasks[0].ID, why)
+			}
+			warned = why
+			return false, nil
 		}
 
 		twice := stuck

@@ -14,6 +14,18 @@ const writerWait = 5 * time.Second
 // awaitsWriter reports whether the task cannot start until a user stops such a container.
 func awaitsWriter(task api.Task) bool { return task.ReasonCode == api.ReasonAwaitsWriter }
 
+// whyHeldBack returns why the node of a job's only task has accepted it, but does not start it on its
+// data. It returns "" for any other task. The wait for a disk has no code.
+func (s Status) whyHeldBack() string {
+	if len(s.Tasks) != 1 || s.Tasks[0].State != api.Accepted || len(s.Job.Volumes) == 0 {
+		return ""
+	}
+	if task := s.Tasks[0]; task.Unknown == "" && (task.ReasonCode == "" || awaitsWriter(task)) {
+		return task.Reason
+	}
+	return ""
+}
+
 // warnOfOtherWriters prints each distinct warning about such a container once.
 func (j *Job) warnOfOtherWriters(s Status) {
 	printed := map[string]bool{}
