@@ -68,7 +68,8 @@ const (
 	ReasonAwaitsAnswer   ReasonCode = "awaits_answer"    // the task was assigned to a node that has not confirmed yet
 	ReasonAwaitsRoom     ReasonCode = "awaits_room"      // a node is freeing capacity for the task
 	ReasonAwaitsNode     ReasonCode = "awaits_node"      // no node has accepted the task, but one is starting or has not responded
-	ReasonAwaitsWriter   ReasonCode = "awaits_writer"    // another container runs the same image on the task's data, or has written other data
+	ReasonAwaitsWriter   ReasonCode = "awaits_writer"    // another container runs the same image on the task's data, or wrote other data
+	ReasonAwaitsDisk     ReasonCode = "awaits_disk"      // the task mounts a path on a disk that is not mounted
 	ReasonLacksPort      ReasonCode = "lacks_port"       // the task is not listening on a port that its predecessor served
 	ReasonTimeLimit      ReasonCode = "time_limit"       // the task was stopped at the time limit of its job
 	ReasonMaxAttempts    ReasonCode = "max_attempts"     // the task has failed as often as its job allows
@@ -125,8 +126,8 @@ type Task struct {
 	// permanently, and to a batch task that exceeded its time limit or used up its attempts.
 	Over bool `json:"over,omitempty"`
 	// ReasonCode is the machine-readable code for the first part of Reason, if any: not_restarted, not_yet_replaced, copies_data,
-	// awaits_network, awaits_answer, awaits_room, awaits_writer, lacks_port, time_limit or max_attempts. It is awaits_node if no node has
-	// accepted the task, but one is starting or has not responded.
+	// awaits_network, awaits_answer, awaits_room, awaits_writer, awaits_disk, lacks_port, time_limit or max_attempts. It is awaits_node if
+	// no node has accepted the task, but one is starting or has not responded.
 	ReasonCode ReasonCode `json:"reason_code,omitempty"`
 	// UnknownCode is the machine-readable code for Unknown: node_silent or engine_silent.
 	UnknownCode ReasonCode `json:"unknown_code,omitempty"`

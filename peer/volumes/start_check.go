@@ -26,13 +26,16 @@ func (m *Manager) findOtherData(ctx context.Context, e *effect.FindOtherData) er
 
 	w := m.state.View()
 	name := e.Volume.Source
+	primary := w.PrimaryOf(name)
+
 	var mu sync.Mutex // guards the effect's results
 	var calls sync.WaitGroup
 	for id, node := range w.Nodes {
 		// The files of a leftover are no surprise, and its host directory keeps them even after a removal.
 		known := w.Index.Volume(record.VolumeKey{Name: name, Engine: node.Engine()})
 		keepsFiles := known != nil && !known.Replica && (known.Exists() || e.Volume.Directory() != "")
-		if !node.Up() || node.Engine() == w.Engine || keepsFiles {
+		isMoveTarget := primary != nil && primary.MigrateTo == id
+		if !node.Up() || node.Engine() == w.Engine || keepsFiles || isMoveTarget {
 			continue
 		}
 
@@ -61,8 +64,9 @@ func (m *Manager) hasOtherData(ctx context.Context, node api.NodeID, volume api.
 		return path.Found == api.PathDirectory, err == nil
 	}
 
+	// A volume that orch has created may hold an unfinished transfer.
 	answer := m.searchNode(ctx, node, rpc.SearchRequest{Volumes: []string{volume.Source}, Dry: true})
-	hasFiles := func(find policy.Find) bool { return find.HasData() && !find.Replica && !find.Anonymous }
+	hasFiles := func(find policy.Find) bool { return find.HasData() && find.Foreign && !find.Replica }
 	return slices.ContainsFunc(answer.Finds, hasFiles), answer.Fault == ""
 }
 

@@ -138,6 +138,8 @@ func TestOldVolumeInUseAgainGetsCopies(t *testing.T) {
 		c.must(c.orch("rm db"))
 		c.await("the volume can be removed", time.Minute, func() bool { return c.orch("volume rm data --node %s", next) == nil })
 		c.must(c.run(1))
+		c.wantMessage("has only an outdated version")
+		c.must(c.orch("move db.0 %s", old))
 		c.awaitTaskOn(old)
 		c.writeAndReplicate()
 		c.writeAndReplicate()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -163,6 +164,17 @@ func TestStartCheckLeftover(t *testing.T) {
 		r.must(blog + "up -d --wait")
 		r.write(0, "app", "old")
 		r.must("move blog-db.0 n1")
+		r.write(1, "app", "new")
+		r.must(blog + "down")
+		removal := r.must("volume rm app --node n1")
+
+		r.run(blog + "up -d --wait")
+		r.wantWait("blog-db", "orch volume ls --deleted")
+		r.must(regexp.MustCompile(`volume restore \S+ --as \S+`).FindString(removal.Err))
+		r.awaitTask("blog-db", 1)
+		if got, want := r.read(1, "app"), "new"; got != want {
+			t.Errorf("got %q after the restore, want %q", got, want)
+		}
 		r.must(blog + "down")
 		r.must("volume rm app --node n1")
 

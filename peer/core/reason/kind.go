@@ -71,6 +71,7 @@ var publicCodes = map[Code]api.ReasonCode{
 	AwaitsPreemption:     api.ReasonAwaitsRoom,
 	AwaitsWriter:         api.ReasonAwaitsWriter,
 	AwardUnanswered:      api.ReasonAwaitsAnswer,
+	DiskMissing:          api.ReasonAwaitsDisk,
 	LacksPort:            api.ReasonLacksPort,
 	NotRestarted:         api.ReasonNotRestarted,
 	OutOfAttempts:        api.ReasonMaxAttempts,
@@ -90,8 +91,6 @@ func (r *Reason) Kind() Kind {
 	}
 
 	switch r.code {
-	case DiskMissing:
-		return KindAwaitsDisk
 	case NoQuorum:
 		return KindAwaitsQuorum
 	case Preempted:

@@ -15,12 +15,12 @@ const writerWait = 5 * time.Second
 func awaitsWriter(task api.Task) bool { return task.ReasonCode == api.ReasonAwaitsWriter }
 
 // whyHeldBack returns why the node of a job's only task has accepted it, but does not start it on its
-// data. It returns "" for any other task. The wait for a disk has no code.
+// data. It returns "" for any other task.
 func (s Status) whyHeldBack() string {
-	if len(s.Tasks) != 1 || s.Tasks[0].State != api.Accepted || len(s.Job.Volumes) == 0 {
+	if len(s.Tasks) != 1 {
 		return ""
 	}
-	if task := s.Tasks[0]; task.Unknown == "" && (task.ReasonCode == "" || awaitsWriter(task)) {
+	if task := s.Tasks[0]; task.ReasonCode == api.ReasonAwaitsDisk || awaitsWriter(task) {
 		return task.Reason
 	}
 	return ""
