@@ -65,7 +65,9 @@ func Sharers(w *world.World, spec *api.Job, slot int, hasPassed func(*record.Ass
 }
 
 // OwnerOf returns a job's project. A job outside all projects is a project of its own.
-func OwnerOf(spec *api.Job) string { return cmp.Or(spec.Project(), "job "+spec.Name) }
+func OwnerOf(spec *api.Job) string { return cmp.Or(spec.Project(), loneJobPrefix+spec.Name) }
+
+const loneJobPrefix = "job "
 
 // isServing reports whether a service's task runs, or will start without waiting for other writers.
 func isServing(job *record.Job, task *record.Assignment, hasPassed func(*record.Assignment) bool) bool {

@@ -5,6 +5,7 @@ package policy
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
@@ -30,7 +31,12 @@ func ChoosesData(spec *api.Job) bool {
 }
 
 // IsOfOthers reports whether the volume is known to have been used, but never by the job's project.
+// Jobs outside all projects share one choice, because they may be parts of one application.
 func (u VolumeUse) IsOfOthers(spec *api.Job) bool {
+	isLoneJob := func(owner string) bool { return strings.HasPrefix(owner, loneJobPrefix) }
+	if spec.Project() == "" && slices.ContainsFunc(u.Owners, isLoneJob) {
+		return false
+	}
 	return len(u.Owners) > 0 && !slices.Contains(u.Owners, OwnerOf(spec))
 }
 
