@@ -54,7 +54,9 @@ create, mounted directories, and anything that other jobs use.`,
 	return s.command(cmd, func(cmd *cobra.Command, services []string) error {
 		p, err := s.readOwn(cmd, services)
 		if err == nil && d.volumes {
-			err = cli.WithTimeout(s.env, cmd, func(ctx context.Context, c console.Client) error { return p.readData(ctx, s.env.Report(), c) })
+			err = cli.WithTimeout(s.env, cmd, func(ctx context.Context, c console.Client) error {
+				return p.readData(ctx, s.env.Report(), c)
+			})
 		}
 		if err != nil {
 			return err
@@ -160,7 +162,8 @@ func (d *down) deleteData(sc *script, p *project, services []string, jobs []api.
 
 	subject := p.name
 	if origins := p.otherOrigins(volumes); origins != "" {
-		sc.report().Warnf("the volumes of %s hold the data of a project that was deployed from %s, not from this directory", p.name, origins)
+		sc.report().Warnf("the volumes of %s hold the data of a project that was deployed from %s, not from this directory",
+			p.name, origins)
 		subject += " (deployed from " + origins + ")"
 	}
 

@@ -69,7 +69,8 @@ func (d Deletion) Warn(report output.Reporter, entries []api.VolumeCopy) (restor
 		case api.DeletionFinal:
 			report.Warnf("deleting %s is final: %s", describe(entry), plan.Reason)
 		case api.DeletionUnknown:
-			report.Warnf("it is unknown whether %s can be restored: %s. To check later: orch volume ls --deleted", describe(entry), plan.Reason)
+			report.Warnf("it is unknown whether %s can be restored: %s. To check later: orch volume ls --deleted",
+				describe(entry), plan.Reason)
 		}
 	}
 	return restorable

@@ -121,7 +121,7 @@ func RemoveVolumes(ctx context.Context, report output.Reporter, c console.Client
 
 // NotSetAside returns the entries of a volume whose data is deleted if they are removed from a node, or from all if that is "".
 func NotSetAside(entries []api.VolumeCopy, node string) []api.VolumeCopy {
-	return slices.DeleteFunc(slices.Clone(legacy.CompleteVolume(entries)), func(v api.VolumeCopy) bool { return node != "" && setsAside(v) })
+	return slices.DeleteFunc(legacy.CompleteVolume(entries), func(v api.VolumeCopy) bool { return node != "" && setsAside(v) })
 }
 
 // DeletesCopies prints which copies and snapshots are about to be deleted with the given entries of

@@ -48,7 +48,8 @@ func deletedPrinter(env *console.Env) output.Printer[api.DeletedVolume] {
 			{Head: "SIZE", Key: "size", Cell: size, Value: func(v row) string { return strconv.FormatInt(int64(v.Size), 10) }},
 			{Head: "DELETED", Key: "deleted_at", Age: true, Cell: func(v row) string { return output.Ago(env.Now(), v.DeletedAt) },
 				Value: func(v row) string { return output.Timestamp(v.DeletedAt) }},
-			{Head: "EXPIRES", Key: "expires_at", Age: true, Cell: func(v row) string { return "in " + output.Since(v.ExpiresAt, env.Now()) },
+			{Head: "EXPIRES", Key: "expires_at", Age: true,
+				Cell:  func(v row) string { return "in " + output.Since(v.ExpiresAt, env.Now()) },
 				Value: func(v row) string { return output.Timestamp(v.ExpiresAt) }},
 		},
 	}
