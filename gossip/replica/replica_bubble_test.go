@@ -158,3 +158,32 @@ func TestPostHoldsRecordsBack(t *testing.T) {
 		wantPush(posted, 10*time.Second, held, urgent)
 	})
 }
+
+// A node can connect before gossip has introduced it. The two sync soon after that, without waiting for anti-entropy.
+func TestFirstSyncFollowsLateMembership(t *testing.T) {
+	for _, delay := range []time.Duration{600 * time.Millisecond, time.Second, 2 * time.Second} {
+		inVirtualTime(t, func(t *testing.T) {
+			net, err := mocknet.FullMeshLinked(2)
+			testkit.Must(t, err)
+			defer net.Close()
+
+			introducedAt := time.Now().Add(delay)
+			var nodes []*testNode
+			for _, h := range net.Hosts() {
+				n := startNode(t, h, tablePath(t), func(c *replica.Config) {
+					c.SyncEvery = time.Hour
+					c.Admits = func(peer.ID, string) bool { return time.Now().After(introducedAt) }
+				})
+				defer func() { testkit.Must(t, n.stop()) }()
+				nodes = append(nodes, n)
+			}
+			synctest.Wait()
+			testkit.Must(t, net.ConnectAllButSelf())
+
+			time.Sleep(delay + 400*time.Millisecond)
+			if !nodes[0].EverSynced() {
+				t.Errorf("a member after %v: got no sync 400ms later, want one", delay)
+			}
+		})
+	}
+}

@@ -27,9 +27,17 @@ func (r *Replica) disconnected(n network.Network, c network.Conn) {
 	p.synced = ""
 }
 
-// startFirstSync syncs with a peer that has just connected. It tries a few times, since the peer may accept
-// connections a moment before it serves the protocol. After that, syncLoop retries. A node's data host (see
-// p2p.IsData) has no table, and is skipped.
+// The tries of a first sync span several rounds of gossip. They follow each other closely, because two nodes
+// that have not synced refuse each other's awards, which stacks replicas on the other nodes.
+const (
+	firstSyncTries   = 10
+	firstSyncMinWait = 100 * time.Millisecond
+	firstSyncMaxWait = 300 * time.Millisecond
+)
+
+// startFirstSync syncs with a peer that has just connected. It tries several times, since the peer may accept
+// connections before it serves the protocol, or before it knows this node as a member. After that, syncLoop
+// retries. A node's data host (see p2p.IsData) has no table, and is skipped.
 func (r *Replica) startFirstSync(id peer.ID) {
 	if p2p.IsData(id) {
 		return
@@ -44,7 +52,8 @@ func (r *Replica) startFirstSync(id peer.ID) {
 	}
 	ok := r.spawn(func(ctx context.Context) {
 		defer r.endFirstSync(id)
-		for wait := 100 * time.Millisecond; wait < 2*time.Second; wait *= 4 {
+		backoff := timing.Backoff{Min: firstSyncMinWait, Max: firstSyncMaxWait}
+		for try := range firstSyncTries {
 			if r.Synced(id) || r.cfg.Host.Network().Connectedness(id) != network.Connected {
 				return
 			}
@@ -53,7 +62,7 @@ func (r *Replica) startFirstSync(id peer.ID) {
 				return
 			}
 			r.log.WithField("peer", r.cfg.Name(id)).WithError(err).Debug("first sync failed")
-			if !timing.Sleep(ctx, wait) {
+			if !timing.Sleep(ctx, backoff.At(try)) {
 				return
 			}
 		}
