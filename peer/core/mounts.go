@@ -84,7 +84,7 @@ func (m *Mounts) mountPointsToRecord(key record.SlotKey, observed map[string]str
 	points := map[string]string{}
 	for _, dir := range m.dataDirs(key) {
 		point := observed[dir]
-		if point == "" || m.isUnmounted(key, dir) {
+		if point == "" || m.isUnmounted(key, dir) || m.missingBelow(dir) != "" {
 			// Keep the old mount point: the disk may have been unmounted under a running task.
 			point = previous.MountPoints[dir]
 		}

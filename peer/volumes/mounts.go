@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -60,7 +61,10 @@ func (m *Manager) findMounts(ctx context.Context, e *effect.FindMounts) error {
 	e.At = map[string]string{}
 	if d, ok := m.state.Drivers[e.Driver].(runtime.MountDriver); ok {
 		for _, dir := range e.Dirs {
-			e.At[dir] = d.MountPoint(ctx, dir)
+			// A symbolic link that the node has not seen before may lead to a missing disk.
+			if point := d.MountPoint(ctx, dir); point != "" {
+				e.At[dir] = cmp.Or(m.state.MissingDisk(dir), point)
+			}
 		}
 	}
 	m.findMissingDisks()

@@ -374,6 +374,11 @@ func TestStartCheckRemembersDiskWithoutJobs(t *testing.T) {
 		r.must("rm app")
 
 		r.must("run -d --name web --type global -v " + disk + ":/d:ro" + onFirstNode + "web")
+		link := filepath.Join(t.TempDir(), "link")
+		testkit.Must(t, os.Symlink(disk, link))
+		r.must("run -d --name linked -v " + link + ":/d" + onFirstNode + "web")
+		r.wantWait("linked", "nothing is mounted at "+disk)
+
 		r.must("run -d --name db -v " + disk + ":/d" + onFirstNode + "pg")
 		r.override("db", "move db.0 n0", 0)
 		r.awaitTask("web", 0)

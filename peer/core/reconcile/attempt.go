@@ -365,7 +365,8 @@ func (s *State) reconcileNoContainer(key record.SlotKey, attempt *record.Assignm
 // last change to the record, so pull progress extends it. It does not apply while the attempt waits for a shared
 // network, for capacity, for another writer or for a disk.
 func (s *State) startOverdue(key record.SlotKey, attempt *record.Assignment) bool {
-	if attempt.State == api.Running || attempt.AwaitsNetwork() || attempt.AwaitsPreemption() || attempt.AwaitsWriter() || attempt.AwaitsDisk() {
+	awaitsData := attempt.AwaitsWriter() || attempt.AwaitsDisk()
+	if attempt.State == api.Running || attempt.AwaitsNetwork() || attempt.AwaitsPreemption() || awaitsData {
 		return false
 	}
 	timeout := time.Duration(s.Jobs.Get(key.Job).Spec.StartTimeout)

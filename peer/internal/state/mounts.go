@@ -3,8 +3,12 @@ package state
 // This file keeps requests and transfers from using a path on a disk that is not mounted.
 
 import (
+	"path/filepath"
+	"slices"
+
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -16,11 +20,29 @@ func (s *State) MissingDisk(path string) string {
 		return ""
 	}
 
-	point := Get(s, func(c *core.Core) string { return c.Mounts.Disks().Of(path) })
-	if point == "" || driver.IsMounted(point) {
+	disks := Get(s, func(c *core.Core) policy.Disks { return c.Mounts.Disks() })
+	missing := disks.Missing(driver.IsMounted)
+	if len(missing) == 0 {
 		return ""
 	}
-	return point
+
+	for _, point := range []string{disks.Of(path), disks.Of(followLinks(path))} {
+		if slices.Contains(missing, point) {
+			return point
+		}
+	}
+	return ""
+}
+
+// followLinks resolves the symbolic links in the part of a path that exists.
+func followLinks(path string) string {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		return target
+	}
+	if parent := filepath.Dir(path); parent != path {
+		return filepath.Join(followLinks(parent), filepath.Base(path))
+	}
+	return path
 }
 
 // CheckDisk returns an error with advice if the host path, which may be "", is on a missing disk.
