@@ -55,6 +55,9 @@ const (
 	AlertRunMissed     AlertKind = "run_missed"     // a scheduled run was missed
 	AlertImageMissing  AlertKind = "image_missing"  // a job's image is not available from any node or registry
 
+	AlertImageNotCopied AlertKind = "image_not_copied" // only one node has a service's image, and a second one keeps failing to fetch it
+	AlertImageStale     AlertKind = "image_stale"      // the runs of a scheduled job keep failing to look up the newest image
+
 	AlertAutoscaleStuck     AlertKind = "autoscale_stuck"     // a service cannot get the tasks that it needs, or cannot be measured
 	AlertConnectionsRefused AlertKind = "connections_refused" // nodes keep refusing connections to a service
 

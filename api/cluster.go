@@ -138,7 +138,8 @@ type Container struct {
 	ExitCode    *int       `json:"exit_code"`
 	Reason      string     `json:"reason"`
 
-	Finishing bool `json:"finishing,omitempty"` // the task has moved, and this old instance is finishing its open requests
+	Finishing bool `json:"finishing,omitempty"` // this old instance no longer serves its task, and is finishing its work
+	Stopping  bool `json:"stopping,omitempty"`  // the finishing instance has been told to stop; until then, it waits for its open requests
 }
 
 // Digest is a hash of one node's copy of the cluster state, which holds the jobs and tasks.

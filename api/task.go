@@ -152,6 +152,19 @@ type Task struct {
 	// LostAt is the time since which the responding node has been unable to reach the node of a lost task. It is omitted in other states,
 	// and by releases up to 0.5.0.
 	LostAt time.Time `json:"lost_at,omitzero"`
+	// Finishing lists the earlier attempts that no longer serve the task, but have not exited yet. It can lag by a few seconds, and
+	// omits the instances on nodes up to version 0.7.0.
+	Finishing []FinishingInstance `json:"finishing,omitempty"`
+	// Stacked is true if an update has moved the task to the node of another replica, which it still shares.
+	Stacked bool `json:"stacked,omitempty"`
+}
+
+// FinishingInstance is an earlier attempt of a task that gets no new connections, and is finishing its work.
+type FinishingInstance struct {
+	Attempt  string `json:"attempt"` // "web.3@1"
+	Node     NodeID `json:"node"`
+	NodeName string `json:"node_name"`
+	Stopping bool   `json:"stopping"` // it has been told to stop; until then, it waits for its open requests
 }
 
 // Copy is an earlier attempt of a task that is still running.

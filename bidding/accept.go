@@ -33,9 +33,11 @@ type SlotView struct {
 	OwnerAlive       bool // the slot's owner is alive, as this node sees it
 	OwnerUnreachable bool // the owner is unreachable, but has not left the cluster
 
-	// Rival is a node that recently called for bids on the same job and ranks above the auctioneer, or "" if there is none. It is set
-	// only for jobs whose tasks must not run twice.
-	Rival api.NodeID
+	// Rival is the name of a node that recently called for bids on the same job and ranks above the auctioneer, or "" if there is none.
+	// It is set only for jobs whose tasks must not run twice.
+	Rival string
+	// RivalFor is how much longer an award of that node can be unknown.
+	RivalFor time.Duration
 
 	// DataElsewhere is the refusal to give if the slot is pinned to another node, which has its data. It is nil if
 	// this node may run the slot.
@@ -180,8 +182,7 @@ func checkOtherNodes(slot AwardSlot, view SlotView, self api.NodeID) *api.Refusa
 	}
 
 	if view.Rival != "" {
-		const format = "node %s is also scheduling task %s and may have assigned it"
-		return refuseTemporarily(time.Second, CodeRival, format, view.Rival.Short(), taskName(view, slot))
+		return rivalRefusal(view)
 	}
 	return nil
 }

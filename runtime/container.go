@@ -57,6 +57,8 @@ type Spec struct {
 	Project string          // the Compose project to which the job belongs, or ""
 	// NodePorts are the TCP ports that a process is expected to open on the node's own network.
 	NodePorts []uint16
+	// IsRepair is set if the task replaces one whose node has failed.
+	IsRepair bool
 	// Priority is that of the job. It biases whom the kernel kills for memory, see [OOMScoreAdj].
 	Priority int
 	// DNS is the address of the gateway that answers the task's DNS queries. The task is in the

@@ -80,6 +80,13 @@ type ImageDriver interface {
 	AdoptImage(ctx context.Context, name string) error
 }
 
+// StandbyDriver is an ImageDriver whose cleanup knows standby copies: images that a node has fetched only in case of a failover.
+type StandbyDriver interface {
+	ImageDriver
+	// MarkStandby marks the images as standby copies, until a container uses them.
+	MarkStandby(ctx context.Context, names []string) error
+}
+
 // ListedImage is an image in the list of an engine.
 type ListedImage struct {
 	ID      string    `json:"id"`

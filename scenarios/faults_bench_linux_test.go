@@ -21,6 +21,7 @@ type siteFault struct {
 	loopDisk bool // the last machine has a disk that may be broken
 	pooled   bool // the client keeps one connection, and never times out
 	siblings bool // the site has a domain, a second replica on m3, and takes 0.3 s to respond
+	registry bool // the site's image comes from a registry
 	orchOnly bool
 
 	prepare func(*faultRig) // may be nil
@@ -40,6 +41,7 @@ var siteFaults = []siteFault{
 	{name: "hung-disk", machines: 3, loopDisk: true, inject: freezeDiskAndCut, cause: "disk of node m3 is not responding", check: thawDisk},
 	{name: "bad-update", machines: 3, prepare: beginBadUpdate, inject: cutSecond, cause: secondUnreachable},
 	{name: "lost-network", machines: 3, inject: detachContainers, cause: "m2 have lost their network", check: restartEngine},
+	{name: "registry-down", machines: 3, registry: true, orchOnly: true, prepare: loseRegistry, inject: cutSecond, cause: secondUnreachable},
 	{name: "four-of-five", machines: 5, inject: cutAllButFirst, cause: "can reach [01] of the 4 other nodes"},
 	{name: "replica-500", machines: 3, siblings: true, inject: failOneReplica, cause: "is responding with status 5xx"},
 	{

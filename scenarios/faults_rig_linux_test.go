@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"net/http"
 	"os/exec"
 	"strings"
 	"testing"
@@ -36,7 +37,8 @@ type faultRig struct {
 	hosts    []faultHost
 	machines []*machine // the same hosts; nil if they have systemd
 	client   *siteClient
-	orch     orchService // the API of m1; zero with Swarm or systemd
+	orch     orchService  // the API of m1; zero with Swarm or systemd
+	registry *http.Server // has the site's image; nil if all hosts have it
 }
 
 func newFaultRig(b *testing.B, f siteFault, swarm bool) *faultRig {
@@ -55,7 +57,11 @@ func newFaultRig(b *testing.B, f siteFault, swarm bool) *faultRig {
 	r.client = newSiteClient(b, f, outside, r.hosts[0].addr)
 
 	haveImage(b, r.hosts[0].engine, "tiny:1")
-	r.copyImage("tiny:1")
+	if f.registry {
+		r.moveToRegistry("tiny:1")
+	} else {
+		r.copyImage("tiny:1")
+	}
 	if swarm {
 		r.formSwarm()
 	}
@@ -149,8 +155,13 @@ func (r *faultRig) runSite(siblings bool) {
 		}
 	}
 
+	image := "--pull never tiny:1"
+	if r.registry != nil {
+		image = registryImage
+	}
+
 	flags := fmt.Sprintf("--name site --replicas %d ", replicas)
-	r.manage("orch run --pull never "+flags+publish+" tiny:1 site 80",
+	r.manage("orch run "+flags+publish+" "+image+" site 80",
 		createService+flags+"--network services --endpoint-mode dnsrr "+imageID("tiny:1")+" site 80")
 	for _, h := range r.hosts[1 : 1+replicas] {
 		r.await(h, "docker ps --no-trunc | grep 'site 80'")

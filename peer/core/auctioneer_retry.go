@@ -48,6 +48,7 @@ func (au *Auctioneer) EndAuction(auction action.Auction, auctionID string, resul
 		}
 	} else {
 		au.retryUnplaced(auction, auctionID, result, now)
+		au.pauseForRival(job, result, now)
 	}
 	au.noteExpectedCapacity(job, result.Unplaced, now)
 
@@ -101,14 +102,40 @@ func (au *Auctioneer) retryUnplaced(auction action.Auction, auctionID string, re
 		scheduleRetry(vacancy, unplaced, auctionID, au.cfg.Random(), now)
 
 		// If another node may have accepted the slot, also wait for its record to arrive.
-		awaitsAnswer := waitsForUnreachable && unanswered[slot.Slot]
-		if awaitsAnswer || unplaced.Refused(bidding.CodeRival) {
+		if waitsForUnreachable && unanswered[slot.Slot] {
 			vacancy.AwaitRecordUntil = now.Add(propagationTime)
 		}
 
 		if au.cfg.Retried != nil {
 			au.cfg.Retried(auction.Job)
 		}
+	}
+}
+
+// pauseForRival pauses all waiting tasks of the job if a bidder has named a rival auctioneer, which may have placed any of them.
+// The job may be nil.
+func (au *Auctioneer) pauseForRival(job *record.Job, result bidding.Result, now time.Time) {
+	pause, why := result.RivalPause()
+	if pause == 0 || job == nil {
+		return
+	}
+
+	// A rival that is alive may still be sending awards.
+	w := au.view(now)
+	if w.Coordinator(job) != w.Self {
+		pause = bidding.RivalWindow
+	}
+
+	until := now.Add(pause)
+	for slot := range w.DesiredSlots(job) {
+		if known := w.VacancyOf(job.Slot(slot)); known == nil || known.AwaitRecordUntil.After(until) {
+			continue
+		}
+
+		vacancy := au.writableMemory(job.Slot(slot)).Vacancy
+		vacancy.AwaitRecordUntil = until
+		vacancy.RetryAt = until // a backoff would leave the offered capacity idle
+		vacancy.WhyPaused = why
 	}
 }
 
@@ -136,6 +163,7 @@ func scheduleRetry(vacancy *world.Vacancy, unplaced bidding.UnplacedSlot, auctio
 	vacancy.FreeingCapacity = false
 	vacancy.CapacityRetryAt = time.Time{}
 	vacancy.AwaitRecordUntil = time.Time{}
+	vacancy.WhyPaused = ""
 
 	// If this node was standing in for the job's coordinator, give the coordinator another chance first.
 	vacancy.StepIn = false

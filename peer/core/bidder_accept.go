@@ -101,7 +101,10 @@ func (bd *Bidder) inspectOffer(
 		Slot:        key.Slot,
 	}
 	view.LastSeq = bd.awards.Note(sequenceKey, offer.award.Seq)
-	view.Rival = bd.rivalAuctioneer(offer.auctioneer, key, w.Now)
+	if rival, calledAt := bd.rivalAuctioneer(offer.auctioneer, key, w.Now); rival != "" {
+		view.Rival = w.NameOf(rival)
+		view.RivalFor = bidding.RivalWindow - w.Now.Sub(calledAt)
+	}
 
 	// Only tests and the simulator inject faults.
 	if bd.faults.Standing != nil {
@@ -264,7 +267,7 @@ type recentAuctioneer struct {
 
 // callMemory is how long a node remembers a call for bids. It covers the longest round of bidding, so that a rival is
 // still known when the award arrives.
-const callMemory = propagationTime + bidding.OverloadDeadline
+const callMemory = bidding.RivalWindow + bidding.OverloadDeadline
 
 // noteCall briefly remembers which node asked for bids on a job, in order to detect two nodes that schedule the job at
 // once. Only jobs whose tasks must never have two instances are tracked.
@@ -281,10 +284,10 @@ func (bd *Bidder) noteCall(auctioneer api.NodeID, call bidding.Call, now time.Ti
 	}
 }
 
-// rivalAuctioneer detects that two nodes are scheduling the same job. It returns the highest-ranked node that recently
-// asked for bids on the job, or "" if none outranks the given auctioneer. A rival that seems dead still counts, because
+// rivalAuctioneer detects that two nodes are scheduling the same job. Of the nodes that outrank the given auctioneer, it
+// returns the one that last asked for bids on the job, or "" if none did so recently. A rival that seems dead still counts, because
 // it may already have placed tasks.
-func (bd *Bidder) rivalAuctioneer(auctioneer api.NodeID, key record.SlotKey, now time.Time) api.NodeID {
+func (bd *Bidder) rivalAuctioneer(auctioneer api.NodeID, key record.SlotKey, now time.Time) (rival api.NodeID, lastCall time.Time) {
 	// Measure the age of a rival's call from this node's bid, not from now. Otherwise the rival would expire while the
 	// auctioneer waits for slow nodes, and both could place the task.
 	bidAt := bd.callers[recentAuctioneer{job: key.Job, incarnation: key.Incarnation, from: auctioneer}]
@@ -292,23 +295,19 @@ func (bd *Bidder) rivalAuctioneer(auctioneer api.NodeID, key record.SlotKey, now
 		bidAt = now // no bid is remembered
 	}
 
-	highest := auctioneer
 	for call, calledAt := range bd.callers {
 		if call.job != key.Job || call.incarnation != key.Incarnation {
 			continue
 		}
-		if bidAt.Sub(calledAt) >= propagationTime {
+		outranks := world.Rendezvous(key.Job, call.from) > world.Rendezvous(key.Job, auctioneer)
+		if !outranks || bidAt.Sub(calledAt) >= bidding.RivalWindow {
 			continue
 		}
-		if world.Rendezvous(key.Job, call.from) > world.Rendezvous(key.Job, highest) {
-			highest = call.from
+		if calledAt.After(lastCall) || calledAt.Equal(lastCall) && call.from > rival {
+			rival, lastCall = call.from, calledAt
 		}
 	}
-
-	if highest == auctioneer {
-		return ""
-	}
-	return highest
+	return rival, lastCall
 }
 
 // correctBid adds this node's current spare memory or headroom to the response for a slot that was refused because that

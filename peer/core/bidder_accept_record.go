@@ -24,6 +24,7 @@ func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict biddi
 	if previous != nil {
 		notePredecessor(w, job, assignment, previous)
 		bd.inheritHistory(assignment, previous, w.Now)
+		assignment.Stacked = stacksByUpdate(w, job, assignment, previous)
 	}
 
 	assignment.Writers.ColdStart = bd.cfg.FindsWriters && policy.IsColdStart(job, previous)
@@ -74,6 +75,15 @@ func notePredecessor(w *world.World, job *record.Job, assignment, previous *reco
 	if hasPortRules && assignment.Restores == record.ReadyWhenListening {
 		assignment.Restores = record.ReadyWhenGood
 	}
+}
+
+// stacksByUpdate returns the value of [record.Assignment.Stacked]. A move that the new version requires does not count.
+func stacksByUpdate(w *world.World, job *record.Job, assignment, previous *record.Assignment) bool {
+	movesForUpdate := previous.Hash != assignment.Hash && previous.Owner() != assignment.Owner()
+	if !movesForUpdate || !bidding.KeepsApart(&job.Spec) || !w.IsSuitable(w.Node(previous.Owner()), job, previous.Key) {
+		return false
+	}
+	return w.SharesNodeWithSibling(job, assignment) && !w.SharesNodeWithSibling(job, previous)
 }
 
 // maxWinReasonLength limits the text in a task's record that explains why its node won the auction.

@@ -88,7 +88,7 @@ func (bd *Bidder) addContainersToView(view *bidding.SlotView, key record.SlotKey
 		if ownsSlot && mustStopFirst(view.Job, &container) {
 			view.Job.Update.Order = api.StopFirst
 		}
-		if container.State == runtime.Running && container.Labels.TemplateHash == wantedHash {
+		if container.KeepsRunning() && container.Labels.TemplateHash == wantedHash {
 			view.CanReuseContainer = true
 		}
 	}

@@ -88,6 +88,7 @@ type Config struct {
 	Failed    func(job, driver string) // an attempt on this node failed
 	Restarted func(job string)         // a task is restarted in place on this node
 	Retried   func(job string)         // an auction found no node for a slot of the job
+	Finishing func()                   // the list of finishing instances has changed
 
 	// Mismatch is set only by tests and the simulator. Each part that follows an [index.Cursor] then
 	// also computes its result from all jobs, and calls Mismatch if the two differ.
@@ -182,7 +183,7 @@ func New(cfg Config) *Core {
 // makeNodeParts creates the components that track this node's own state.
 func (c *Core) makeNodeParts() {
 	c.Table = &Table{basis: c.basis, listener: c}
-	c.Machine = &Machine{basis: c.basis, driverFaults: map[string]string{}}
+	c.Machine = &Machine{basis: c.basis, stopping: map[string]record.SlotKey{}, driverFaults: map[string]string{}}
 	c.Phase = &Phase{basis: c.basis, notReady: reason.New(reason.Starting)}
 	c.Clock = &Clock{basis: c.basis}
 	c.flows = &flowSet{}
@@ -363,7 +364,7 @@ func (c *Core) view(now time.Time) *world.World {
 		TableLoss:   c.Table.loss,
 		Clones:      c.CloneCheck.clones,
 		EmptySince:  c.Auctioneer.empty.since,
-		Finishing:   c.Ledger.finishingIDs(),
+		Finishing:   c.Ledger.finishing,
 	}
 	w.Clock = c.Clock.state(w.Nodes, now)
 	c.attachIndex(w, c.index)

@@ -8,8 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/planted"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -25,7 +25,7 @@ type Ledger struct {
 	changes   index.Cursor  // the jobs to count again
 	countedAt ledgerVersion // zero if the cache is outdated whatever the version
 
-	finishing map[string]reconcile.Finishing // as in [reconcile.State]
+	finishing map[string]world.Finishing // by container ID; snapshots share the map, so a change replaces it
 }
 
 // ledgerVersion changes when a record of this node's tasks changes or the containers are listed.
@@ -268,16 +268,61 @@ type work struct {
 	claim *bidding.Claim // the resources of a task being started; it may come to run even if the slot is lost meanwhile
 }
 
-// isBusy reports whether a flow is working on the containers of a slot.
-func (l *Ledger) isBusy(k record.SlotKey) bool { return l.busy[k] != nil }
+// isBusy reports whether a flow is working on any container of a slot.
+func (l *Ledger) isBusy(key record.SlotKey) bool {
+	for _, stopping := range l.machine.stopping {
+		if stopping == key {
+			return true
+		}
+	}
+	return l.busy[key] != nil
+}
+
+// isContainerBusy reports whether a flow is working on that container, or on its whole slot.
+func (l *Ledger) isContainerBusy(key record.SlotKey, id string) bool {
+	_, isStopping := l.machine.stopping[id]
+	return isStopping || l.busy[key] != nil
+}
 
 // busySlots returns a new set of the slots on whose containers flows are working.
 func (l *Ledger) busySlots() map[record.SlotKey]bool {
+	slots := l.blockedSlots()
+	for _, key := range l.machine.stopping {
+		slots[key] = true
+	}
+	return slots
+}
+
+// blockedSlots returns a new set of the slots that the reconciler has to leave alone.
+func (l *Ledger) blockedSlots() map[record.SlotKey]bool {
 	slots := make(map[record.SlotKey]bool, len(l.busy))
 	for key := range l.busy {
 		slots[key] = true
 	}
+
+	// A stop blocks its slot only from the exit to the end of the flow, which could otherwise hit the container's next run.
+	for id, key := range l.machine.stopping {
+		container, _ := l.machine.slotContainer(key, id)
+		if container.State != runtime.Running || l.faults.Bug == planted.StopBlocksSlot {
+			slots[key] = true
+		}
+	}
 	return slots
+}
+
+// beginStop marks a container as being stopped until the matching endStop.
+func (l *Ledger) beginStop(container action.Container) {
+	l.machine.stopping[container.ID] = container.Key()
+	l.machine.markStopping(container.Labels.Job)
+	l.noteWorkChanged(container.Key())
+}
+
+// endStop undoes beginStop. The stop may have failed, so the job is reconciled even if no container has changed.
+func (l *Ledger) endStop(container action.Container) {
+	delete(l.machine.stopping, container.ID)
+	l.machine.markStopping(container.Labels.Job)
+	l.noteWorkChanged(container.Key())
+	l.index.Touch(container.Labels.Job)
 }
 
 // beginWork marks a slot as busy until the matching endWork, so that the reconciler leaves its containers alone.
@@ -291,7 +336,7 @@ func (l *Ledger) beginWork(key record.SlotKey) {
 // endWork records the end of an operation that was registered with beginWork. The task stays busy until its last
 // operation ends.
 func (l *Ledger) endWork(key record.SlotKey) {
-	if !l.isBusy(key) {
+	if l.busy[key] == nil {
 		return
 	}
 
@@ -301,6 +346,11 @@ func (l *Ledger) endWork(key record.SlotKey) {
 	}
 
 	delete(l.busy, key)
+	l.noteWorkChanged(key)
+}
+
+// noteWorkChanged invalidates what depends on the slot's operations in progress.
+func (l *Ledger) noteWorkChanged(key record.SlotKey) {
 	l.changes.Keep(key.Job)
 	l.countedAt = ledgerVersion{}
 	if l.index.Slot(key) == nil {

@@ -22,6 +22,7 @@ type Machine struct {
 
 	listing      action.Listing
 	byJob        map[string][]action.Container // the containers of listing
+	stopping     map[string]record.SlotKey     // the containers that flows are stopping, by ID
 	listings     uint64                        // how often the containers were listed, so that a cache can tell that it is old
 	driverFaults map[string]string             // by driver: why it cannot be used, or ""
 	addresses    []netip.Addr                  // nil if they are not known
@@ -49,12 +50,23 @@ func (m *Machine) SetContainers(listed []action.Container, unlisted map[string]b
 			m.byJob[job] = append(m.byJob[job], listed[i])
 		}
 	}
+	for job := range changed {
+		m.markStopping(job)
+	}
 
 	if m.faults.Bug == planted.MissesContainerChanges {
 		return // simulated fault: mark no job as changed
 	}
 	for job := range changed {
 		m.index.Touch(job)
+	}
+}
+
+// markStopping updates [action.Container.Stopping] for the job's containers.
+func (m *Machine) markStopping(job string) {
+	for i := range m.byJob[job] {
+		container := &m.byJob[job][i]
+		_, container.Stopping = m.stopping[container.ID]
 	}
 }
 

@@ -197,7 +197,7 @@ func (pf *Prefetcher) hasContainerToReplace(job *record.Job, key record.SlotKey)
 			continue
 		}
 
-		reusable := container.State == runtime.Running && container.Labels.TemplateHash == job.Hash
+		reusable := container.KeepsRunning() && container.Labels.TemplateHash == job.Hash
 		if !reusable {
 			return true
 		}

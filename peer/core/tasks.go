@@ -80,7 +80,7 @@ func (t *Tasks) localState(w *world.World) *reconcile.State {
 		Jobs:                t.index.Jobs,
 		Displaced:           t.index.Displaced,
 		UnresponsiveDrivers: t.machine.listing.Unlisted,
-		Busy:                t.ledger.busySlots(),
+		Busy:                t.ledger.blockedSlots(),
 		OldInstanceRestarts: t.oldInstanceRestarts(),
 		StopRequested:       t.stopRequests,
 		SeenHealthy:         t.seenHealthy,
@@ -317,6 +317,7 @@ func (t *Tasks) flowOn(key record.SlotKey, body func(*taskFlow)) *taskFlow {
 
 	watch := func(local *reconcile.State) {
 		if f.job != nil { // only flows that start a task have a job
+			t.failStalledRepair(f, local.Now)
 			t.watchStart(f, local)
 		}
 	}
@@ -332,7 +333,7 @@ func (t *Tasks) flowFor(a action.Action) *flow.Flow {
 	case action.Start:
 		return t.startFlow(a, (*taskFlow).launch).Flow
 	case action.Stop:
-		return t.flowOn(a.Container.Key(), func(f *taskFlow) { f.stop(a) }).Flow
+		return t.stopFlow(a)
 	case action.Remove:
 		return t.flowOn(a.Container.Key(), func(f *taskFlow) { f.remove(a) }).Flow
 	case action.RecordPin:

@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A task's hooks run inside the flows that start and stop it. The slot is busy during that time, so the reconciler cannot
+// A task's hooks run inside the flows that start and stop it. The container is busy meanwhile, so the reconciler cannot
 // stop the task if its volume lease expires. A hook therefore never starts without a lease, and each tick cancels the
 // hooks whose lease is lost.
 

@@ -33,6 +33,7 @@ func (t *Tasks) specToRun(job *record.Job, start action.Start) runtime.Spec {
 		Labels:    t.containerLabels(start, &spec, hash),
 		Image:     image,
 		Pull:      pull,
+		IsRepair:  assignment.AuctionKind.PresumesOwnerLost(),
 		Command:   spec.Command,
 		Env:       t.containerEnv(start, &spec),
 		Limits:    spec.Limits,

@@ -338,7 +338,7 @@ func (t *Tasks) checkRestartable(key record.SlotKey, id api.TaskID) error {
 	if !assignment.IsUpToDate(job) {
 		return api.Errorf(api.NotRunning, "task %s is about to be replaced because its job has changed", id)
 	}
-	if t.ledger.isBusy(key) {
+	if t.ledger.isContainerBusy(key, assignment.ContainerID) {
 		return api.Errorf(api.NotRunning, "task %s is already starting or stopping", id)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
@@ -47,26 +48,40 @@ func (t *Tasks) recordStopRequest(id string, now time.Time) {
 	}
 }
 
-// noteFinishing updates which old instances are finishing their requests.
+// noteFinishing updates which old instances are finishing their work.
 func (t *Tasks) noteFinishing(local *reconcile.State) {
 	local.Finishing = local.NextFinishing()
+	changed := len(local.Finishing) != len(t.ledger.finishing)
 	for id, instance := range local.Finishing {
-		if _, known := t.ledger.finishing[id]; !known {
+		last, known := t.ledger.finishing[id]
+		if !known && instance.AwaitsRequests() {
 			t.log.WithField("task", instance.Labels.Task()).Info("waiting for open requests before stopping the old instance")
 		}
+		changed = changed || !known || last.Stopping != instance.Stopping
 	}
+
 	t.ledger.finishing = local.Finishing
+	if changed && t.cfg.Finishing != nil {
+		t.cfg.Finishing()
+	}
 }
 
-// stop stops a container. After a failure, a later tick retries.
-func (f *taskFlow) stop(s action.Stop) {
-	log := f.tasks.log.WithField("task", s.Container.Labels.Task())
-	log.WithField("why", s.Why.String()).Info("stopping")
-	err := f.tasks.stopWithHooks(f.Flow, s.Container, s.Grace)
-	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
-		log.WithError(err).Warn("failed to stop the container, retrying")
-		f.tasks.failedCalls[s.Container.ID] = f.Now
-	}
+// stopFlow returns the flow that stops a container. That can take minutes, so the slot's other containers are not blocked.
+// After a failure, a later tick retries.
+func (t *Tasks) stopFlow(s action.Stop) *flow.Flow {
+	t.ledger.beginStop(s.Container)
+	return t.flows.add(func(f *flow.Flow) {
+		log := t.log.WithField("task", s.Container.Labels.Task())
+		log.WithField("why", s.Why.String()).Info("stopping")
+		err := t.stopWithHooks(f, s.Container, s.Grace)
+		if err != nil && !errors.Is(err, runtime.ErrNotFound) {
+			log.WithError(err).Warn("failed to stop the container, retrying")
+			t.failedCalls[s.Container.ID] = f.Now
+		}
+
+		_ = f.Do(effect.List{}) // refresh the container list before the reconciler sees the container again
+		t.ledger.endStop(s.Container)
+	})
 }
 
 // remove deletes an exited container. After a failure, a later tick retries.

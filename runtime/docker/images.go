@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	_ runtime.ImageDriver    = (*Driver)(nil)
+	_ runtime.StandbyDriver  = (*Driver)(nil)
 	_ runtime.RegistryDriver = (*Driver)(nil)
 )
 
@@ -91,6 +91,16 @@ func (d *Driver) AdoptImage(ctx context.Context, name string) error { return d.i
 // full, the last first. Tidy returns how many bytes it freed. Call it every few minutes.
 func (d *Driver) Tidy(ctx context.Context, needed, spare []string, keep time.Duration) (freed int64, err error) {
 	return d.images.Tidy(ctx, needed, spare, keep)
+}
+
+// MarkStandby implements [runtime.StandbyDriver].
+func (d *Driver) MarkStandby(ctx context.Context, names []string) error {
+	return d.images.MarkStandby(ctx, names)
+}
+
+// RemoveStandby removes standby copies while the disk is nearly full, except those with the given names. Call it before Tidy.
+func (d *Driver) RemoveStandby(ctx context.Context, except []string) (freed int64, err error) {
+	return d.images.RemoveStandby(ctx, except)
 }
 
 // RemoveFiles removes the images in which orch deploy has packed files to mount, if this agent has brought them. It is for a node that

@@ -1,13 +1,94 @@
 package commands_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/peer"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
+	"github.com/exitae337/orchestergo/runtime/fake"
 )
+
+// withSlowStop runs a test on one node with a worker that needs eight minutes to stop.
+func withSlowStop(t *testing.T, bug planted.Bug, flags string, test func(*operator)) {
+	onSmallNodes(t, 1, func(_ *testing.T, o *operator) {
+		o.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = bug })
+		o.Script(fake.Behaviour{StopTakes: 8 * time.Minute})
+		o.orch("run --name worker --stop-timeout 10m --update-monitor 1s --reserve-cpu .1 "+flags+" v1", exit.Done)
+		test(o)
+	})
+}
+
+func TestCrashBesideAStop(t *testing.T) {
+	t.Run("restarts", func(t *testing.T) { testCrashBesideAStop(t, 0, 2) })
+	t.Run("with the planted bug", func(t *testing.T) { testCrashBesideAStop(t, planted.StopBlocksSlot, 1) })
+}
+
+func testCrashBesideAStop(t *testing.T, bug planted.Bug, want int) {
+	withSlowStop(t, bug, "", func(o *operator) {
+		o.orch("update worker --image v2", exit.Done)
+		o.Pass(2 * time.Second)
+		for _, command := range []string{"ps --no-trunc", "explain worker", "explain worker.0"} {
+			o.printsSoon(command, "worker.0@1 is still stopping on n0")
+		}
+		if got := o.orch("ps -q", exit.Done).Out; got != "worker.0\n" {
+			o.T.Errorf("got the rows %q, want one", got)
+		}
+
+		task, err := o.Nodes[0].Agent.Task(o.T.Context(), "worker.0")
+		testkit.Must(o.T, err)
+		o.Nodes[0].Engine.Kill(task.ContainerID, 1)
+		o.Pass(10 * time.Second)
+		o.Holds("the new instance restarts, except with the bug", peertest.Running(want, "worker", o.Nodes...))
+
+		o.Pass(8 * time.Minute)
+		if got := o.orch("ps -o json", exit.Done).Out; strings.Contains(got, "finishing") {
+			o.T.Errorf("got %s after the exit, want no finishing instance", got)
+		}
+	})
+}
+
+func TestCommandsBesideAStop(t *testing.T) {
+	for _, tt := range []struct {
+		first, second string
+		running       int
+	}{
+		{"update worker --image v2", "update worker --image v3", 3},
+		{"update worker --image v2", "rollback worker", 3},
+		{"update worker --image v2", "restart -d worker.0", 2},
+		{"scale -d worker=0", "scale worker=1", 2},
+	} {
+		t.Run(tt.second, func(t *testing.T) {
+			withSlowStop(t, 0, "", func(o *operator) {
+				o.orch(tt.first, exit.Done)
+				o.Pass(5 * time.Second)
+				o.orch(tt.second, exit.Done)
+				o.Holds("the command has not waited", peertest.Running(tt.running, "worker", o.Nodes...))
+
+				o.Pass(9 * time.Minute)
+				o.Holds("one instance is left", peertest.Running(1, "worker", o.Nodes...))
+			})
+		})
+	}
+}
+
+// The stop takes longer than the start timeout, which must not fail the update.
+func TestStopBlocksWhatMustNotOverlap(t *testing.T) {
+	withSlowStop(t, 0, "-v data:/data", func(o *operator) {
+		began := o.Now()
+		o.orch("update -d worker --image v2", exit.Done)
+		o.Pass(7 * time.Minute)
+		o.WantStarts(began, 0, "the old instance still writes")
+
+		o.Pass(2 * time.Minute)
+		o.runs("worker", "v2")
+		o.printsSoon("explain worker.0", "worker.0@2 on n0")
+	})
+}
 
 func TestCommandsBesideFinishingInstances(t *testing.T) {
 	onSmallNodes(t, 2, func(_ *testing.T, o *operator) {
@@ -21,6 +102,8 @@ func TestCommandsBesideFinishingInstances(t *testing.T) {
 		o.Pass(30 * time.Second)
 		o.Holds("both old instances run", o.Exactly(4, o.Nodes[:1]))
 		o.orch("check", exit.Done)
+		o.printsSoon("ps --no-trunc large", "@1 is finishing its requests on n0")
+		o.printsSoon("explain large", "@1 is finishing its requests on n0")
 
 		o.orch("run --name next --reserve-cpu .9 --constraint node.name==n0 v1", exit.Done)
 		o.Holds("the large instance has made way", peertest.Running(1, "large", o.Nodes[0]))

@@ -12,12 +12,18 @@ import (
 type Container struct {
 	Driver string
 	runtime.Container
+
+	// Stopping is set while a flow stops the container. Drivers do not know this, so it is false in a [Listing].
+	Stopping bool
 }
 
 // Key returns the slot that the container belongs to.
 func (c Container) Key() record.SlotKey {
 	return record.SlotKey{Job: c.Labels.Job, Incarnation: c.Labels.Incarnation, Slot: c.Labels.Slot}
 }
+
+// KeepsRunning reports whether the container is running and is not being stopped, so that a task may rely on it.
+func (c *Container) KeepsRunning() bool { return c.State == runtime.Running && !c.Stopping }
 
 // LeftNetworkOf reports whether this sidecar container is no longer in the owner's network namespace, as happens when the owner restarts.
 // If the driver does not identify namespaces, a sidecar that started before the owner is assumed to have lost the network.
@@ -78,7 +84,7 @@ func ContainerOf(a *record.Assignment, containers []Container) *Container {
 		if container.ID == a.ContainerID {
 			recorded = container
 		}
-		if container.State == runtime.Running {
+		if container.KeepsRunning() {
 			running = container
 		}
 	}

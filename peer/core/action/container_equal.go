@@ -41,7 +41,7 @@ func (c *Container) Equal(other *Container) bool {
 	a, b := &c.Container, &other.Container
 	sameIdentity := c.Driver == other.Driver && a.ID == b.ID && a.Proof == b.Proof && sameLabels(&a.Labels, &b.Labels)
 	sameVolumes := slices.Equal(a.Kept, b.Kept) && slices.Equal(a.Anonymous, b.Anonymous)
-	return sameIdentity && sameVolumes && sameState(a, b) && sameNetwork(a, b)
+	return sameIdentity && sameVolumes && c.Stopping == other.Stopping && sameState(a, b) && sameNetwork(a, b)
 }
 
 func sameLabels(a, b *runtime.Labels) bool {

@@ -123,7 +123,7 @@ func sortRank(kind api.AlertKind) int {
 		api.AlertRunFailed, api.AlertRunMissed, api.AlertImageMissing, api.AlertCertificateMissing, api.AlertCertificateLate,
 		api.AlertCertificateStaging, api.AlertConnectionsRefused, api.AlertBetweenReleases, api.AlertCanaryWaiting,
 		api.AlertServiceDown, api.AlertDomainFailing, api.AlertDomainLocked, api.AlertTaskTwice, api.AlertRunSlow,
-		api.AlertTaskPreempted, api.AlertQueueStuck, api.AlertAutoscaleStuck:
+		api.AlertTaskPreempted, api.AlertQueueStuck, api.AlertAutoscaleStuck, api.AlertImageNotCopied, api.AlertImageStale:
 		return 2
 	}
 	return 0

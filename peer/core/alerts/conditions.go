@@ -181,6 +181,12 @@ type (
 
 	// MissingImage says that an image is not available from any node or registry.
 	MissingImage struct{ Image string }
+
+	// UncopiedImage says that only this node has the image of a service, and that another node keeps failing to fetch it.
+	UncopiedImage struct {
+		Job string
+		To  api.NodeID
+	}
 )
 
 // A volumeFact is a fact about one volume.

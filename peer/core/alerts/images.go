@@ -151,6 +151,35 @@ func missingImageAlert(job *record.Job, image string, since time.Time) api.Alert
 	return jobAlertWithCommand(api.AlertImageMissing, job, since, message, fmt.Sprintf(reason.RunPush, name))
 }
 
+// uncopiedImageAlerts returns an alert for each service whose node has reported an [UncopiedImage] that still matters.
+func uncopiedImageAlerts(in Input) (out []api.Alert) {
+	w := in.World
+	for _, id := range slices.Sorted(maps.Keys(in.Reports)) {
+		for fact, since := range factsOfType[UncopiedImage](in.Reports[id]) {
+			job := w.Index.Job(fact.Job)
+			if task := w.LoneImageUser(job); task == nil || task.Owner() != id || !w.Node(fact.To).Up() {
+				continue
+			}
+
+			message := reason.New(reason.ImageNotCopied, w.NameOf(id), fact.Job, w.NameOf(fact.To))
+			command := fmt.Sprintf(reason.RunExplainWithout, w.NameOf(id))
+			out = append(out, jobAlertWithCommand(api.AlertImageNotCopied, job, since, message, command))
+		}
+	}
+	return out
+}
+
+// staleImageAlerts returns an alert if several runs in a row could not look up the newest image. A single failure shows only on its tasks.
+func staleImageAlerts(w *world.World, job *record.Job) []api.Alert {
+	lookup := w.Index.Runs.Get(job.Spec.Name).FailedLookupOf(job)
+	if lookup.Runs < 2 || !job.Lifecycle().Scheduled {
+		return nil
+	}
+
+	message := reason.New(reason.LookupsFail, lookup.Runs, job.Spec.Name)
+	return []api.Alert{newJobAlert(api.AlertImageStale, job, time.UnixMilli(job.Incarnation()), message, reason.RunTasks)}
+}
+
 // whyPlatformBlocks returns a reason if no node suits the slot, but one would if the image existed
 // for its platform. Otherwise it returns nil.
 func whyPlatformBlocks(w *world.World, job *record.Job, slot record.SlotKey) (blocked *reason.Reason) {

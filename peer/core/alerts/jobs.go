@@ -21,6 +21,7 @@ func jobAndDataAlerts(in Input, events []Event) []api.Alert {
 		replicationAlerts(in),
 		stuckDataAlerts(in),
 		imageAlerts(in),
+		uncopiedImageAlerts(in),
 		serviceAlerts(in),
 		overlapAlerts(in),
 		preStartAlerts(w),
@@ -50,6 +51,7 @@ func jobAndDataAlerts(in Input, events []Event) []api.Alert {
 		}
 		out = append(out, preemptionAlerts(w, job)...)
 		out = append(out, canaryAlerts(w, job)...)
+		out = append(out, staleImageAlerts(w, job)...)
 	}
 	return out
 }

@@ -31,7 +31,7 @@ func (o *Overlaps) Observe(w *world.World, listing action.Listing) (out []Condit
 			continue // not running, or its driver did not respond
 		}
 
-		if slices.Contains(w.Finishing, container.ID) {
+		if w.Finishing[container.ID].AwaitsRequests() {
 			continue
 		}
 

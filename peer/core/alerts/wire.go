@@ -141,6 +141,10 @@ func (f MissingImage) encode() Encoded {
 	return Encoded{Kind: api.AlertImageMissing, Subject: f.Image}
 }
 
+func (f UncopiedImage) encode() Encoded {
+	return Encoded{Kind: api.AlertImageNotCopied, Subject: f.Job, Detail: string(f.To)}
+}
+
 func (f VersionConflict) encode() Encoded {
 	return Encoded{Kind: api.AlertVersionConflict, Subject: string(f.Node), Detail: f.Why}
 }
@@ -224,6 +228,8 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 	api.AlertTaskUnhealthy:      func(e Encoded) Fact { return FailingTask{e.Subject} },
 	api.AlertAutoscaleStuck:     func(e Encoded) Fact { return StuckScaling{e.Subject, autoscale.Obstacle(e.Detail)} },
 	api.AlertNodeAway:           func(Encoded) Fact { return HasClients{} },
+	api.AlertImageNotCopied:     func(e Encoded) Fact { return UncopiedImage{e.Subject, api.NodeID(e.Detail)} },
+	kindFinishing:               decodeFinishing,
 	api.AlertTaskTwice: func(e Encoded) Fact {
 		job, number, _ := strings.Cut(e.Subject, "/")
 		slot, _ := strconv.Atoi(number)

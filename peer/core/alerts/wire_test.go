@@ -32,7 +32,9 @@ const pinned = `{"kind":"address_conflict","subject":"192.0.2.50","detail":"02:0
 {"kind":"data_left","subject":"a","detail":"db 7 1 1767268800000 \"/my data\""}
 {"kind":"disk_low","subject":"data","detail":"992/102400/b"}
 {"kind":"domain_failing","subject":"web"}
+{"kind":"finishing","subject":"web 7 1 2 true"}
 {"kind":"image_missing","subject":"db:1"}
+{"kind":"image_not_copied","subject":"web","detail":"id"}
 {"kind":"jobs_set_aside","detail":"a, b, c and 1 more"}
 {"kind":"jobs_unreadable","detail":"a, b"}
 {"kind":"memory_low","detail":"1/20 a (9B), b (8B)"}
@@ -85,6 +87,8 @@ func TestConditionsOnTheWire(t *testing.T) {
 			{Fact: alerts.OldReplica{Volume: "a", Snapshot: noon}},
 			{Fact: alerts.OldReplica{Volume: "b"}},
 			{Fact: alerts.MissingImage{Image: "db:1"}},
+			{Fact: alerts.UncopiedImage{Job: "web", To: "id"}},
+			{Fact: alerts.FinishingInstance{Slot: record.SlotKey{Job: "web", Incarnation: 7, Slot: 1}, Epoch: 2, Stopping: true}},
 			{Fact: alerts.LowMemory{Free: 1, Size: 20, Users: "a (9B), b (8B)"}},
 			{Fact: alerts.UnlimitedMemory{Jobs: "a, b"}},
 			{Fact: alerts.UnfilteredJobs{Jobs: "a, b"}},

@@ -24,6 +24,8 @@ type Change struct {
 	DryRun bool
 	// Digest is the digest that the registry has for the job's image, or "" if it was not asked or did not respond.
 	Digest string
+	// LookupError says why the registry gave no digest, or is "".
+	LookupError string
 	// UnrecordedVolumes lists the job's volumes that exist on some engine but have no record in the table. See [world.World.UnknownVolumes].
 	UnrecordedVolumes []string
 

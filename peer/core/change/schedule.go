@@ -140,6 +140,16 @@ func (e *Editor) runAgain(ch Change, old *record.Job, dueTime, now time.Time) (*
 	}
 	next.EarlierRuns = e.extendRunHistory(next, old, now)
 
+	// No user sees the response to a scheduled run, so the failure is stored.
+	if ch.LookupError != "" && old.Lifecycle().Scheduled {
+		const maxLength = 300
+		next.EarlierRuns.FailedLookup = record.FailedLookup{
+			Why:    reason.Shorten(ch.LookupError, maxLength),
+			Digest: old.Spec.Digest,
+			Runs:   e.Index.Runs.Get(old.Spec.Name).FailedLookupOf(old).Runs + 1,
+		}
+	}
+
 	err := e.refreshDigest(ch, next, old)
 	return next, err
 }

@@ -26,6 +26,8 @@ const (
 	MissesContainerChanges // does not mark a job as changed when its containers change
 
 	RetriesAtOnce       // repeats a failed stop or removal without a pause
+	StopBlocksSlot      // ignores a slot while any of its containers is being stopped
+	HoldsStalledRepair  // keeps a repair that its engine does not start until the start timeout
 	ForgetsStarts       // does not remember which tasks it is starting
 	HurriesReturnedNode // replaces a task as overdue before its restarted node can report on it
 	MissesSlotChanges   // the index does not tell its readers that a slot has changed

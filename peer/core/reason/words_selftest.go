@@ -18,6 +18,7 @@ const (
 	SuspectDisk     Code = "is waiting for its disk"
 	SuspectNetwork  Code = "cannot reach its containers"
 	SpareForFault   Code = "started as a spare because the %s of node %s failed"
+	RepairStalled   Code = "its start made no progress for %s, so another node takes over; check the disk of this node's containers"
 	StoppedForFault Code = "stopped for rescheduling because the %s of its node failed"
 	OnFaultyNode    Code = "the %s of %s has failed"
 )

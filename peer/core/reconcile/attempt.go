@@ -24,6 +24,9 @@ func (s *State) reconcileOwnAttempt(key record.SlotKey, attempt *record.Assignme
 	if s.mustStop(key, attempt) {
 		return s.endAttempt(key, attempt, containers)
 	}
+	if container != nil && container.Stopping {
+		return nil // its exit decides what follows
+	}
 
 	// An outdated list of containers says nothing about a task that has started since.
 	hasStarted := attempt.State == api.Running || attempt.RestartPending()
@@ -370,7 +373,15 @@ func (s *State) startOverdue(key record.SlotKey, attempt *record.Assignment) boo
 		return false
 	}
 	timeout := time.Duration(s.Jobs.Get(key.Job).Spec.StartTimeout)
-	return s.Now.Sub(s.Changed(key)) > timeout
+	if s.Now.Sub(s.Changed(key)) <= timeout {
+		return false
+	}
+
+	// The wait for an instance that has to exit first does not count, because its stop timeout may be the longer one.
+	return !slices.ContainsFunc(s.Containers, func(old action.Container) bool {
+		justStopped := s.exitedAfterStopRequest(&old) && s.Now.Sub(old.FinishedAt) <= timeout
+		return old.Key() == key && s.mustExitFirst(&old, attempt) && (old.Stopping || justStopped)
+	})
 }
 
 // awardWait is how long a node waits for the award or the container of an at-most-once task. After that, it abandons

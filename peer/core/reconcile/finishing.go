@@ -5,69 +5,94 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A move that only spreads replicas is not urgent, so its old instance may finish its open requests before it gets the
-// stop signal. The slot's record no longer names that instance. It therefore gets no new connections, and holds back
-// nothing else that happens to the slot.
+// An old instance may need minutes to finish its work. The slot's record no longer names it. It therefore gets no new connections,
+// and holds back nothing else that happens to the slot, unless the instances must not overlap.
+//
+// Usually it finishes after the stop signal. A move that only spreads replicas is not urgent, so its old instance may finish its
+// open requests before it gets that signal.
 
 // FinishTime is how long an old instance may take to finish its requests.
 const FinishTime = 10 * time.Minute
 
-// Finishing describes an old instance that was busy when its replacement became ready.
-type Finishing struct {
-	Labels     runtime.Labels
-	Since      time.Time
-	JobVersion uint64 // of the job at that time
-
-	Interrupted bool // a task needs its capacity
-	Stopping    bool // it has been told to stop, for any reason
-}
-
-// IsOver reports whether the instance no longer waits for its requests.
-func (f Finishing) IsOver() bool { return f.Interrupted || f.Stopping }
-
 // NextFinishing returns the new value of [State.Finishing]. An instance stays in it until it has exited, or serves its
 // slot again.
-func (s *State) NextFinishing() map[string]Finishing {
-	next := map[string]Finishing{}
+func (s *State) NextFinishing() map[string]world.Finishing {
+	next := map[string]world.Finishing{}
 	for i := range s.Containers {
 		container := &s.Containers[i]
-		attempt := s.Slots[container.Key()]
-		if container.State == runtime.Exited || attempt != nil && attempt.Involves(s.Self) {
+		if !s.isOutOfService(container) {
 			continue
 		}
 
-		_, isStopping := s.StopRequested[container.ID]
-		if finishing, ok := s.Finishing[container.ID]; ok {
-			finishing.Stopping = isStopping
-			next[container.ID] = finishing
-			continue
+		finishing, known := s.Finishing[container.ID]
+		_, finishing.Stopping = s.StopRequested[container.ID]
+		if !known {
+			finishing.Labels = container.Labels
+			finishing.Since = s.Now
+		}
+		if !known && !finishing.Stopping && s.wasSpread(container) {
+			finishing.WasSpread = true
+			finishing.JobVersion = s.Jobs.Get(container.Labels.Job).Version()
 		}
 
-		wasSpread := attempt != nil && attempt.Move.Spreads && attempt.Move.From == s.Self && s.Wanted(attempt.Key)
-		if !wasSpread || isStopping || s.Overcommitted || s.Bug == planted.CutsOpenRequests {
-			continue
-		}
-		job := s.Jobs.Get(attempt.Key.Job)
-		finishing := Finishing{Labels: container.Labels, Since: s.Now, JobVersion: job.Version()}
-		if s.isReplacementReady(job, attempt) && s.mayFinish(container, finishing) {
+		if known || container.Stopping || s.mayFinish(container, finishing) {
 			next[container.ID] = finishing
 		}
 	}
 	return next
 }
 
+// isOutOfService reports whether the container is still there, although its slot's record has no use for it.
+func (s *State) isOutOfService(container *action.Container) bool {
+	if container.State == runtime.Exited {
+		return false
+	}
+
+	attempt := s.Slots[container.Key()]
+	if attempt == nil || !attempt.Involves(s.Self) {
+		return true
+	}
+	return container.Stopping && (attempt.State.Final() || attempt.ContainerID != container.ID)
+}
+
+// wasSpread reports whether a move that spreads replicas has replaced the container, and this node has capacity to keep it.
+func (s *State) wasSpread(container *action.Container) bool {
+	attempt := s.Slots[container.Key()]
+	movedAway := attempt != nil && attempt.Move.Spreads && attempt.Move.From == s.Self && s.Wanted(attempt.Key)
+	if !movedAway || s.Overcommitted || s.Bug == planted.CutsOpenRequests {
+		return false
+	}
+	return s.isReplacementReady(s.Jobs.Get(attempt.Key.Job), attempt)
+}
+
 // mayFinish reports whether an old instance of a wanted slot may keep running for its open requests.
-func (s *State) mayFinish(container *action.Container, finishing Finishing) bool {
+func (s *State) mayFinish(container *action.Container, finishing world.Finishing) bool {
+	if !finishing.AwaitsRequests() {
+		return false
+	}
+
 	job := s.Jobs.Get(container.Labels.Job)
 	jobChanged := job.Version() != finishing.JobVersion || job.Hash != container.Labels.TemplateHash
 	timedOut := s.Now.Sub(finishing.Since).Abs() >= FinishTime
-	if finishing.IsOver() || jobChanged || timedOut || s.Evacuating {
+	if jobChanged || timedOut || s.Evacuating {
 		return false
 	}
 	return s.HasBusyConnections(container.ID)
+}
+
+// concernsStopping reports whether the action would stop or adopt a container that is already being stopped.
+func concernsStopping(act action.Action) bool {
+	switch act := act.(type) {
+	case action.Stop:
+		return act.Container.Stopping
+	case action.Adopt:
+		return act.Container.Stopping
+	}
+	return false
 }
 
 // hasInterrupted reports whether an instance whose capacity a task needs has yet to exit.

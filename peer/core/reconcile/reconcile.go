@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -44,11 +45,11 @@ type State struct {
 	Containers          []action.Container          // the containers as the drivers last listed them
 	ListAge             time.Duration               // how long ago the drivers were asked for that list
 	UnresponsiveDrivers map[string]bool             // the drivers that did not answer: their containers are from an older list
-	Busy                map[record.SlotKey]bool     // the slots for whose containers an action is in progress
+	Busy                map[record.SlotKey]bool     // the slots that an action in progress blocks
 	OldInstanceRestarts map[record.SlotKey]Restarts // how often the old instance of a slot was restarted
 	StopRequested       map[string]time.Time        // when this run of the agent first told a container to stop, by its ID
 	SeenHealthy         map[string]time.Time        // the start of each container that has been healthy since, by its ID
-	Finishing           map[string]Finishing        // the old instances that are finishing their requests, by container ID
+	Finishing           map[string]world.Finishing  // the old instances that are finishing their work, by container ID
 
 	// HasBusyConnections reports whether stopping the container with that ID may cut a request.
 	HasBusyConnections func(id string) bool
@@ -76,8 +77,8 @@ type State struct {
 }
 
 // Reconcile compares this node's assignments with its containers, and returns the actions that bring them in line. It
-// starts accepted tasks, reports state changes, and stops tasks that are unwanted or replaced. Slots with an operation
-// in progress are skipped. The actions are sorted, so the result is deterministic.
+// starts accepted tasks, reports state changes, and stops tasks that are unwanted or replaced. Busy slots and containers
+// that are being stopped are skipped. The actions are sorted, so the result is deterministic.
 func Reconcile(s *State) []action.Action {
 	var actions []action.Action
 	containersBySlot := action.BySlot(s.Containers)
@@ -93,6 +94,7 @@ func Reconcile(s *State) []action.Action {
 		}
 	}
 
+	actions = slices.DeleteFunc(actions, concernsStopping)
 	actions = slices.DeleteFunc(actions, s.tooSoonToStop)
 	slices.SortStableFunc(actions, func(a, b action.Action) int { return strings.Compare(a.String(), b.String()) })
 	return actions

@@ -117,14 +117,14 @@ func (s *State) whySuperseded(job *record.Job, attempt *record.Assignment, conta
 		return reason.New(reason.StopsBeforeReplacement)
 	}
 
-	finishing, isFinishing := s.Finishing[container.ID]
+	finishing := s.Finishing[container.ID]
 	if finishing.Interrupted {
 		return reason.New(reason.CapacityNeeded)
 	}
-	if isFinishing && s.mayFinish(container, finishing) {
+	if s.mayFinish(container, finishing) {
 		return nil
 	}
-	if isFinishing || s.isReplacementReady(job, attempt) || s.isNoBetterThan(container, attempt) {
+	if finishing.WasSpread || s.isReplacementReady(job, attempt) || s.isNoBetterThan(container, attempt) {
 		return reason.New(reason.ReplacementRunning)
 	}
 	if s.DrainExpired {

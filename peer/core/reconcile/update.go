@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -148,6 +149,12 @@ func (s *State) superviseOldInstance(
 		return nil
 	}
 
+	// A recorded instance that is being stopped can restart only after its exit.
+	old := attempt.OldInstance
+	if old != nil && slices.ContainsFunc(containers, func(c action.Container) bool { return c.Stopping && c.ID == old.ContainerID }) {
+		return nil
+	}
+
 	if container := s.findOldInstance(key, attempt, containers); container != nil {
 		return s.reconcileRunningOldInstance(key, attempt, container)
 	}
@@ -229,7 +236,7 @@ func (s *State) findOldInstance(
 	for i := range containers {
 		container := &containers[i]
 		fromOlderAttempt := container != current && container.Labels.Epoch < attempt.Epoch()
-		if !fromOlderAttempt || container.State != runtime.Running {
+		if !fromOlderAttempt || !container.KeepsRunning() {
 			continue
 		}
 		if s.whyStopStray(key, attempt, container) != nil {

@@ -16,10 +16,8 @@ func (s *State) isBlockedByContainers(key record.SlotKey, attempt *record.Assign
 		return true
 	}
 
-	forbidsOverlap := s.Jobs.Get(key.Job).Spec.StopFirst()
 	for _, container := range containers {
-		mustExitFirst := forbidsOverlap || blocksReplacement(&container, attempt)
-		if mustExitFirst && container.State != runtime.Exited {
+		if s.mustExitFirst(&container, attempt) && container.State != runtime.Exited {
 			return true
 		}
 
@@ -29,6 +27,11 @@ func (s *State) isBlockedByContainers(key record.SlotKey, attempt *record.Assign
 		}
 	}
 	return false
+}
+
+// mustExitFirst reports whether an old container and the attempt's task must not overlap.
+func (s *State) mustExitFirst(old *action.Container, attempt *record.Assignment) bool {
+	return s.Jobs.Get(attempt.Key.Job).Spec.StopFirst() || blocksReplacement(old, attempt)
 }
 
 // lacksCapacity reports whether the attempt has to wait for preempted tasks or finishing instances to exit.

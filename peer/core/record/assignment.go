@@ -128,6 +128,8 @@ type Assignment struct {
 	Evicted bool `json:"evicted,omitempty"`
 	// Move is the purpose of the move that led to the attempt, as in [bidding.AwardSlot].
 	Move bidding.MovePurpose `json:"move,omitzero"`
+	// Stacked means that an update has moved the task from a node of its own to the node of another replica.
+	Stacked bool `json:"stacked,omitempty"`
 
 	Key        SlotKey      `json:"-"`
 	Stamp      gossip.Stamp `json:"-"`

@@ -20,10 +20,29 @@ const RunsPrefix = "e/"
 // record on, and remove the containers at once.
 type Runs struct {
 	Runs []EarlierRun `json:"runs"` // oldest first
+	// FailedLookup is set if the run that followed them has asked for the newest image in vain.
+	FailedLookup FailedLookup `json:"failed_lookup,omitzero"`
 
 	Job     string       `json:"-"`
 	Stamp   gossip.Stamp `json:"-"`
 	Removed bool         `json:"-"`
+}
+
+// FailedLookup says that a run has kept the image of the run before it, because the registry lookup failed.
+type FailedLookup struct {
+	Why    string `json:"why"`
+	Digest string `json:"digest"` // of the image that was kept
+	Runs   int    `json:"runs"`   // how many runs in a row have kept it
+}
+
+// FailedLookupOf returns the failed lookup of the job's current run. It is zero if there was none, or a user has since changed the
+// image or the pull policy. The history may be nil.
+func (r *Runs) FailedLookupOf(job *Job) FailedLookup {
+	isCurrent := r != nil && !r.Removed && r.Stamp.Major == job.Stamp.Major
+	if !isCurrent || job.Spec.Pull != "always" || job.Spec.Digest != r.FailedLookup.Digest {
+		return FailedLookup{}
+	}
+	return r.FailedLookup
 }
 
 // RunsKind declares the records e/JOB.

@@ -68,7 +68,7 @@ func explainPending(w *world.World, job *record.Job, key record.SlotKey) (Pendin
 
 	// A Vacancy describes a task that has no node.
 	if vacancy := memory.Vacancy; vacancy != nil {
-		placementFailed := vacancy.AuctionID != "" || vacancy.Why != ""
+		placementFailed := vacancy.AuctionID != "" || vacancy.Why != "" || vacancy.WhyPaused != ""
 		stale := w.WhySlotStale(job, key) != nil
 		if placementFailed || stale {
 			why := WhyWaits(w, job, key)

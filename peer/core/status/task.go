@@ -106,6 +106,9 @@ func fillCurrentRun(w *world.World, task *api.Task, job *record.Job, key record.
 	}
 	mentionSkippedRun(task, job)
 	mentionOldInstance(task)
+	if lookup := w.Index.Runs.Get(key.Job).FailedLookupOf(job); lookup.Runs > 0 {
+		task.Reason = reason.Join(task.Reason, reason.New(reason.KeptImage, lookup.Why).String())
+	}
 }
 
 // desiredState returns the state that the slot's task should reach, for [api.Task.Desired].
@@ -221,6 +224,7 @@ func copyAssignmentFields(w *world.World, task *api.Task, job *record.Job, assig
 	task.ExitCode = assignment.ExitCode
 	task.Unproven = assignment.BlocksUpdate(job)
 	task.LackedCapacity = assignment.LackedCapacity()
+	task.Stacked = assignment.Stacked && w.SharesNodeWithSibling(job, assignment)
 	task.Over = assignment.WillNotRestart(job)
 
 	task.CreatedAt = assignment.AcceptedAt

@@ -31,6 +31,9 @@ func WhyWaits(w *world.World, job *record.Job, key record.SlotKey) *reason.Reaso
 	if why := w.WhySlotStale(job, key); why != nil {
 		return why
 	}
+	if vacancy.WhyPaused != "" && w.Now.Before(vacancy.AwaitRecordUntil) {
+		return reason.Stored(vacancy.WhyPaused, reason.KindAwaitsNode)
+	}
 	return whyVacant(w, vacancy, w.AssignmentOf(key))
 }
 

@@ -94,6 +94,22 @@ func (w *World) soundNodeMayTake(job *record.Job, key record.SlotKey) bool {
 	return false
 }
 
+// MayGiveUpRepair reports whether the task is a repair that has yet to start, and that could safely start on another node instead.
+// A pull does not qualify, because it may be silent for minutes. Neither does an update, which the failure would roll back.
+func (w *World) MayGiveUpRepair(job *record.Job, task *record.Assignment) bool {
+	isFirstStart := task.State == api.Starting && task.StartedAt.IsZero() && task.Restarts == 0
+	if !isFirstStart || !task.AuctionKind.PresumesOwnerLost() || task.ReplacedHash != "" || !w.AllowsSpare(job, task.Key) {
+		return false
+	}
+
+	for id, node := range w.Nodes {
+		if id != task.Owner() && node.IsSound() && w.MayTake(node, job, task.Key) {
+			return true
+		}
+	}
+	return false
+}
+
 // needsSpareAfterFault is [World.NeedsSpare] for a task whose node has failed a self-test. That
 // node does not take the task back.
 func needsSpareAfterFault(w *World, job *record.Job, task *record.Assignment) bool {

@@ -133,6 +133,17 @@ func (w *World) Images() ([]string, error) {
 	return all, nil
 }
 
+// SharesNodeWithSibling reports whether another live task of the job is on the task's node.
+func (w *World) SharesNodeWithSibling(job *record.Job, task *record.Assignment) bool {
+	for slot := range w.DesiredSlots(job) {
+		sibling := w.AssignmentOf(job.Slot(slot))
+		if slot != task.Key.Slot && sibling != nil && sibling.State.Live() && sibling.Owner() == task.Owner() {
+			return true
+		}
+	}
+	return false
+}
+
 // imagesIn extracts the images from an encoded job record that a newer version of orch wrote. It reads only the fields
 // that this version knows, and fails if they contain no image.
 func imagesIn(value []byte) ([]string, error) {

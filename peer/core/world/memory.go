@@ -46,6 +46,7 @@ type Vacancy struct {
 	WaitsForCapacity bool      // a node that gains free resources may be able to take the slot
 	CapacityRetryAt  time.Time // from this time on, a node that seems to have capacity ends the pause; zero if more was lacking
 	AwaitRecordUntil time.Time // no auction at all before this time: the record of a node that has the slot may be on its way
+	WhyPaused        string    // replaces Why until AwaitRecordUntil, unless it is ""
 
 	// The slot's seat: the capacity that the queue in package capacity has set aside for it.
 	ReadyOn       api.NodeID // the node that had capacity for the slot at the last tick, or ""

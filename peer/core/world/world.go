@@ -45,7 +45,7 @@ type World struct {
 	Clones      []members.Member     // agents that gossip under the id of another agent, as on a cloned machine
 
 	EmptySince map[api.NodeID]time.Time // since when nodes have had no task of a replicated service; up to a minute old
-	Finishing  []string                 // the IDs of this node's old instances that keep running for their open requests
+	Finishing  map[string]Finishing     // this node's finishing instances, by container ID
 
 	Memory            map[record.SlotKey]*SlotMemory // what this node remembers of slots; most slots have no entry
 	AuctionInProgress map[string]bool                // the names of the jobs for which this node holds an auction now

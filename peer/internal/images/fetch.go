@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/disk"
@@ -16,6 +18,7 @@ import (
 const (
 	maxFindRequests     = 16               // how many nodes are asked for an image at once
 	registryIdleTimeout = 10 * time.Second // without progress from a registry, if another node has the image
+	repairSendTimeout   = 10 * time.Second // for a node to begin sending, before a repair asks the registry
 )
 
 // Fetch gets the images that a task of job needs before it starts: its own, and those of its image mounts.
@@ -60,6 +63,26 @@ func (i *Images) fetchImage(ctx context.Context, job string, spec runtime.Spec, 
 	}
 
 	nodes := i.cfg.Nodes(job)
+	if spec.IsRepair {
+		progress(api.Pulling, "looking for the image") // a silent source must not look like a stalled start
+	}
+
+	// A repair asks the nodes first. Only a digest guarantees that they have the same image as the registry.
+	if spec.IsRepair && isPinned(spec.Image) {
+		found := i.findFirst(ctx, spec.Image, nodes)
+		if len(found) == 0 {
+			nodes = nil // a second search would wait for the failed node again
+		} else if i.fetchPromptly(ctx, spec, found, progress) == nil {
+			return nil
+		}
+	}
+	return i.fetchMissing(ctx, job, spec, nodes, progress)
+}
+
+// fetchMissing gets an image that this node lacks, from a registry or from one of the nodes.
+func (i *Images) fetchMissing(
+	ctx context.Context, job string, spec runtime.Spec, nodes []peer.ID, progress func(api.TaskState, string),
+) error {
 	near := nodes[:min(maxFindRequests, len(nodes))]
 	found := i.Find(ctx, spec.Image, near)
 
@@ -91,6 +114,40 @@ func (i *Images) fetchImage(ctx context.Context, job string, spec runtime.Spec, 
 		return nil // the digest guarantees that this is the same image
 	}
 	return err
+}
+
+// findFirst is like [Images.Find], but returns as soon as one node can send the image. A node that has just failed may still be listed.
+func (i *Images) findFirst(ctx context.Context, name string, nodes []peer.ID) (found []Source) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	answers := make(chan []Source, len(nodes))
+	for _, node := range nodes {
+		go func() { answers <- i.Find(ctx, name, []peer.ID{node}) }()
+	}
+
+	for range nodes {
+		found = append(found, <-answers...)
+		if slices.ContainsFunc(found, Source.canSend) {
+			break
+		}
+	}
+	return found
+}
+
+// fetchPromptly is like [Images.fetchFromNodes], but does not wait for a hung source if a registry may have the image.
+func (i *Images) fetchPromptly(ctx context.Context, spec runtime.Spec, from []Source, progress func(api.TaskState, string)) error {
+	if !registryComesFirst(spec, from) {
+		return i.fetchFromNodes(ctx, spec.Image, from, progress)
+	}
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	late := time.AfterFunc(repairSendTimeout, cancel)
+	defer late.Stop()
+	return i.fetchFromNodes(ctx, spec.Image, from, func(state api.TaskState, detail string) {
+		late.Stop()
+		progress(state, detail)
+	})
 }
 
 // registryComesFirst reports whether to ask the registry for the image of spec before the nodes that were found to have it.

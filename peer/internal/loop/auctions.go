@@ -97,6 +97,11 @@ func (l *Loop) holdAuction(ctx context.Context, auction action.Auction, lot bidd
 	l.RunFlow(ctx, func(c *core.Core) *flow.Flow {
 		return c.Auctioneer.EndAuction(auction, lot.ID, result, time.Now())
 	})
+
+	// The next regular tick could add a second to the pause.
+	if pause, _ := result.RivalPause(); pause > 0 {
+		time.AfterFunc(pause, l.state.Wake)
+	}
 }
 
 // serveRelease handles a request to give up a slot. If the request names an owner, this node only relays it to that owner. Otherwise this

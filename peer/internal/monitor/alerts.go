@@ -46,10 +46,31 @@ func (m *Monitor) watch(ctx context.Context, own *machine) error {
 			pause = lookEvery
 			_, _ = m.current(listEvery) // who asks gets the error too
 		}
-		if !timing.Sleep(ctx, timing.OnGrid(pause)) {
+		if !m.awaitLook(ctx, pause) {
 			return nil
 		}
 	}
+}
+
+// awaitLook waits for the pause, or less if this node's finishing instances change. It returns false if ctx has ended.
+func (m *Monitor) awaitLook(ctx context.Context, pause time.Duration) bool {
+	// A report goes to all nodes, so a large cluster collects changes for longer.
+	const delayPerNode = 50 * time.Millisecond
+
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(timing.OnGrid(pause)):
+		return true
+	case <-m.state.Finishing:
+		delay := max(alerts.FinishingDelay, time.Duration(len(m.state.View().Nodes))*delayPerNode)
+		return timing.Sleep(ctx, min(delay, pause))
+	}
+}
+
+// AddFinishing sets [api.Task.Finishing] from the latest reports.
+func (m *Monitor) AddFinishing(tasks []api.Task) {
+	alerts.AddFinishing(m.state.View, m.reports.all(time.Now()), tasks)
 }
 
 // Alerts lists what needs attention, see api.Alerter. The caller owns the result. In a cluster with thousands of jobs, it may be some

@@ -60,6 +60,7 @@ func (m *machine) look(w *world.World) []alerts.Condition {
 	found := local.Conditions(w)
 	found = append(found, m.memory.Observe(sample, m.state.Config.Capacity.Memory, listing, w.Now)...)
 	found = append(found, alerts.ExceedsCapacity(w, m.state.Config.Capacity)...)
+	found = append(found, alerts.FinishingConditions(w)...)
 	for _, source := range m.sources {
 		found = append(found, source()...)
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/network"
 	"github.com/exitae337/orchestergo/peer/internal/quarantine"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/internal/standby"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/notifications"
 )
@@ -34,6 +35,7 @@ type Monitor struct {
 	network    *network.Network
 	quarantine *quarantine.Store
 	images     *imageSearch
+	standby    *standby.Keeper
 
 	meter    meter                               // measures what this machine uses
 	tasks    *Meter                              // measures what the tasks of this node use
@@ -52,7 +54,7 @@ type Monitor struct {
 func New(s *state.State, n *network.Network, q *quarantine.Store, transfers *images.Images) *Monitor {
 	m := &Monitor{
 		state: s, cfg: &s.Config, network: n, quarantine: q, images: newImageSearch(s, transfers),
-		reports: newReports(s), informed: make(chan struct{}),
+		reports: newReports(s), informed: make(chan struct{}), standby: standby.New(s, transfers),
 	}
 	m.Notifier = notifications.New(s, m.Alerts)
 	m.tasks = NewMeter(m.measureTasks)
@@ -75,7 +77,7 @@ func (m *Monitor) Run(ctx context.Context, held func() []alerts.Condition) error
 		services: m.network,
 		counts:   m.network.RequestCounts,
 		sources: []func() []alerts.Condition{
-			m.quarantine.Conditions, held, m.images.found.Conditions, m.network.Conditions, m.scalingConditions,
+			m.quarantine.Conditions, held, m.images.found.Conditions, m.network.Conditions, m.scalingConditions, m.standby.Conditions,
 		},
 	}
 	work, ctx := errgroup.WithContext(ctx)
@@ -83,6 +85,7 @@ func (m *Monitor) Run(ctx context.Context, held func() []alerts.Condition) error
 	work.Go(func() error { return m.Notifier.Run(ctx) })
 	work.Go(func() error { return m.sampleUse(ctx) })
 	work.Go(func() error { return m.autoscale(ctx) })
+	work.Go(func() error { return m.standby.Run(ctx) })
 	m.images.run(ctx, m.state.View)
 	return work.Wait()
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -86,16 +87,17 @@ func (rq *Requests) serveContainers(
 }
 
 // containers returns the containers of one driver as users see them.
-func containers(driver string, list []runtime.Container, finishing []string) []api.Container {
+func containers(driver string, list []runtime.Container, finishing map[string]world.Finishing) []api.Container {
 	out := make([]api.Container, len(list))
 	for i, c := range list {
 		l := c.Labels
+		instance, isFinishing := finishing[c.ID]
 		out[i] = api.Container{
 			ID: c.ID, Driver: driver, Node: l.Node, Attempt: l.Task().String(),
 			Job: l.Job, Life: l.Incarnation, Index: l.Slot, Epoch: l.Epoch,
 			Hash: l.TemplateHash, Boot: l.Boot, State: string(c.State), PID: c.PID, Resources: l.Resources, Ports: l.Ports,
 			StopTimeout: l.StopTimeout, StartedAt: record.TimeOrNil(c.StartedAt),
-			FinishedAt: record.TimeOrNil(c.FinishedAt), Reason: c.Reason, Finishing: slices.Contains(finishing, c.ID),
+			FinishedAt: record.TimeOrNil(c.FinishedAt), Reason: c.Reason, Finishing: isFinishing, Stopping: instance.Stopping,
 		}
 		if out[i].Ports == nil {
 			out[i].Ports = []api.Port{}

@@ -36,12 +36,17 @@ func (rq *Requests) Job(ctx context.Context, name string) (api.Job, error) {
 
 // Tasks lists tasks, see api.Service.
 func (rq *Requests) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, error) {
-	return rq.state.Tasks(ctx, f)
+	tasks, err := rq.state.Tasks(ctx, f)
+	rq.parts.Monitor.AddFinishing(tasks)
+	return tasks, err
 }
 
 // Task returns one task, see api.Service.
 func (rq *Requests) Task(ctx context.Context, id string) (api.Task, error) {
-	return rq.state.Task(ctx, id)
+	task, err := rq.state.Task(ctx, id)
+	one := []api.Task{task}
+	rq.parts.Monitor.AddFinishing(one)
+	return one[0], err
 }
 
 // History lists the versions of a job, see api.Service.

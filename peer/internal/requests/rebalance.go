@@ -217,7 +217,8 @@ func (rq *Requests) awaitOldInstance(ctx context.Context, m rebalance.Move, stop
 	_ = rq.await(ctx, func() bool {
 		list, err := rq.NodeContainers(ctx, string(m.From))
 		return err != nil || !slices.ContainsFunc(list, func(c api.Container) bool {
-			return c.Job == m.Key.Job && c.Index == m.Key.Slot && c.Epoch <= m.Epoch && c.State != string(runtime.Exited) && !c.Finishing
+			awaitsRequests := c.Finishing && !c.Stopping
+			return c.Job == m.Key.Job && c.Index == m.Key.Slot && c.Epoch <= m.Epoch && c.State != string(runtime.Exited) && !awaitsRequests
 		})
 	})
 }

@@ -59,7 +59,7 @@ func (s *State) newCore(now time.Time) *core.Core {
 		Cluster: cluster{s}, Random: rand.Float64, NewID: newBoot, Log: s.Log, Zones: Zone,
 		Changed: func(ch core.Changed) { s.tracker.RecordChanged(ch) },
 		Failed:  s.Metrics.failed, Restarted: s.Metrics.JobRestarts.add,
-		Retried: s.Revisions.Bump,
+		Retried: s.Revisions.Bump, Finishing: func() { Signal(s.Finishing) },
 
 		HasBusyConnections: hasBusyConnections,
 	})

@@ -38,6 +38,7 @@ func (s *State) AskRegistry(ctx context.Context, ch *change.Change, err error) (
 		failure = fmt.Errorf("image %s: the registry did not respond within %s", ask.Image, wait)
 	}
 	if failure != nil {
+		ch.LookupError = failure.Error()
 		s.Log.WithField("job", ch.Name).WithField("image", ask.Image).WithError(failure).
 			Info("failed to resolve the image in a registry; using the job's existing digest, or else the tag on each node")
 	}

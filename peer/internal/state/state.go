@@ -53,6 +53,7 @@ type State struct {
 	Metrics    *Metrics
 	Woken      chan struct{}       // has a value if the loop should tick at once
 	Nudged     chan struct{}       // has a value if the loop should tick soon
+	Finishing  chan struct{}       // has a value if this node's finishing instances have changed
 	Errands    chan func(Executor) // carries what AskLoop asks for to the loop
 	Ctx        context.Context     // ends when the node begins to stop
 	End        context.CancelFunc  // ends Ctx
@@ -115,6 +116,7 @@ func Offline(cfg Config) (*State, error) {
 	s := &State{
 		Config: cfg, ID: cfg.Dir.ID, Boot: newBoot(), Log: cfg.Log.WithField("node", cfg.Name), Drivers: map[string]runtime.Driver{},
 		Woken: make(chan struct{}, 1), Nudged: make(chan struct{}, 1), Errands: make(chan func(Executor)),
+		Finishing: make(chan struct{}, 1),
 	}
 	for _, d := range cfg.Drivers {
 		s.Drivers[d.Name()] = d

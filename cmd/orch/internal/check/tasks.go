@@ -207,7 +207,7 @@ func (c *comparison) checkContainer(node api.NodeID, h api.Container) {
 		add("unwanted", "running, but its job no longer needs it", "no container", stop)
 	case !known:
 		add("unwanted", "running, but not recorded in the cluster state", "a record", bootGrace)
-	case h.Finishing: // the node keeps it beside its replacement on purpose
+	case h.Finishing && !h.Stopping: // the node keeps it beside its replacement on purpose
 	default:
 		c.checkInstances(node, h, j, t)
 	}

@@ -169,6 +169,7 @@ func (e *explainCommand) explainTask(ctx context.Context, c console.Client, id s
 	}
 	t := story.Tasks[0]
 	lines := []string{taskLine(t.Task, t.Because, e.env.Now())}
+	lines = append(lines, finishingNotes(t.Task)...)
 	last, err := c.Auction(ctx, id, 0)
 	code := api.CodeOf(err)
 	switch {
@@ -355,6 +356,7 @@ func whyText(s api.TaskStory) string {
 			parts = append(parts, reason)
 		}
 	}
+	parts = append(parts, finishingNotes(s.Task)...)
 	if a := s.Award; a != nil {
 		won := strings.TrimSpace(a.Win() + " " + a.Reason) // an accepted award has a reason if it has preempted
 		parts = append(parts, "won "+won+" (auction "+s.Task.Auction+")")

@@ -121,7 +121,7 @@ func taskPrinter(env *console.Env, wholeIDs bool) output.Printer[api.Task] {
 				if t.Unknown != "" {
 					return t.Unknown
 				}
-				return cmp.Or(t.Stays, t.HealthReport, t.Reason)
+				return withFinishing(cmp.Or(t.Stays, t.HealthReport, t.Reason), t)
 			}, Value: func(t api.Task) string { return t.Reason }},
 			{Key: "unknown", Cell: func(t api.Task) string { return t.Unknown }},
 			{Key: "stays", Cell: func(t api.Task) string { return t.Stays }},
@@ -129,6 +129,25 @@ func taskPrinter(env *console.Env, wholeIDs bool) output.Printer[api.Task] {
 			{Key: "digest", Cell: func(t api.Task) string { return t.Digest }},
 		},
 	}
+}
+
+// finishingNotes describes each old instance of the task that has not exited yet.
+func finishingNotes(t api.Task) []string {
+	return output.Texts(t.Finishing, func(old api.FinishingInstance) string {
+		if old.Stopping {
+			return old.Attempt + " is still stopping on " + old.NodeName
+		}
+		return old.Attempt + " is finishing its requests on " + old.NodeName
+	})
+}
+
+// withFinishing appends the task's finishing instances to a table cell, which may be empty.
+func withFinishing(cell string, t api.Task) string {
+	notes := finishingNotes(t)
+	if cell != "" {
+		notes = slices.Insert(notes, 0, cell)
+	}
+	return strings.Join(notes, "; ")
 }
 
 // stateText returns the STATE cell of orch ps: the task's state with its health as docker ps writes it, or "unknown (was running)"

@@ -81,6 +81,7 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 	// Warn whatever the outcome, because another writer may be the cause of a failure.
 	defer j.warnOfOtherWriters(s)
 	defer j.warnOfDowntime(s)
+	defer j.warnOfStacking(s)
 
 	name := j.Name
 	switch {

@@ -21,6 +21,7 @@ type note struct {
 	ID       string    `json:"id"`
 	Names    []string  `json:"names"`             // canonical names under which it was pulled
 	Unneeded time.Time `json:"unneeded,omitzero"` // since when no job and no container has needed the image; zero while one does
+	Standby  bool      `json:"standby,omitempty"` // the image was fetched in case of a failover, and no container has used it
 }
 
 // inventory is the state of the engine and the cluster that decides which images are removed.
@@ -52,7 +53,8 @@ func unneeded(notes []note, inv inventory, keep time.Duration) (left []note, rem
 			continue
 		}
 		n := notes[at]
-		if inv.Used[i.ID] || slices.ContainsFunc(inv.Needed, func(name string) bool { return refersTo(name, i) }) {
+		n.Standby = n.Standby && !inv.Used[i.ID]
+		if inv.needs(i) {
 			n.Unneeded = time.Time{}
 		} else {
 			if n.Unneeded.IsZero() || n.Unneeded.After(inv.Now) { // after now if the clock was wrong
@@ -69,13 +71,21 @@ func unneeded(notes []note, inv inventory, keep time.Duration) (left []note, rem
 	for _, i := range all {
 		age := inv.Now.Sub(i.since)
 		expired := age >= keep || age >= leastAge && hasFiles(i.Summary)
-		makesRoom := age >= leastAge && free < inv.Total/100*lowDisk
+		makesRoom := age >= leastAge && isLow(free, inv.Total)
 		if expired && i.worth == 0 || makesRoom {
 			remove = append(remove, i.Summary)
 			free += uint64(ownSize(i.Summary))
 		}
 	}
 	return left, remove
+}
+
+// isLow reports whether a disk is nearly full.
+func isLow(free, total uint64) bool { return free < total/100*lowDisk }
+
+// needs reports whether a container or a job needs the image.
+func (inv inventory) needs(i imagetypes.Summary) bool {
+	return inv.Used[i.ID] || slices.ContainsFunc(inv.Needed, func(name string) bool { return refersTo(name, i) })
 }
 
 // worthOf returns the place of an image in inv.Spare, counted from the end and from 1, or 0 if it is not there.
