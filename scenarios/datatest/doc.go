@@ -61,6 +61,7 @@
 //	slow m1 5s             each call of the engine takes up to that long, until: repair m1
 //	fail m1 VolumeFiles    the next call of that driver method fails, or of any if none is named
 //	join m4 va             adds a machine, with outside data in the volume if one is named; the next step follows at once
+//	undo                   runs the restore commands that deletions have printed; also ends each year
 //	await a                waits until a.0 runs
 //	compose shop YAML      writes $SRV/shop/compose.yaml, for: m1: orch deploy $SRV/shop/compose.yaml
 //	config shop TEXT       writes $SRV/shop/conf, which a service can have as /conf
@@ -101,6 +102,9 @@
 //
 //   - data that both sides of a partition may have created, moved or removed
 //   - data that was removed while another command was running
+//   - the restore of deleted data whose node has left or was reverted, or whose command failed or
+//     warned that the deletion is or may be final
+//   - the restore command for a copy that stays or is set aside when the number of copies is lowered
 //   - directories that are only read, scratch volumes, tmpfs, the mounts of global jobs, and files
 //     uploaded by a deploy
 //   - files outside volumes. These are checked only after an in-place restart of a running service,
@@ -211,6 +215,7 @@
 //   - year_programs: the images and commands of containers, and what they write
 //   - year_layouts, year_paths: the mounts that the user has asked for, and what a service has to find at each path
 //   - year_ledger, year_consent: what each volume and directory has, and what a person has asked for or accepted
+//   - year_undo: the mistakes that end one year in 5 (-mistakes-every), and that each deletion can be undone
 //   - year_once: that one-time services and migrations run only when they may
 //   - year_storage_draw: the draws of anonymous volumes, VOLUMEs, profiles, one-time services and rollbacks
 //   - year_past, year_past_draw: the steps and draws of outside data and containers, permissions, engine faults and joins

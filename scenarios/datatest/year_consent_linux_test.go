@@ -51,6 +51,11 @@ func (y *year) noteIntent(c *call) {
 			y.intendRemoval(c, volume, nil)
 		}
 	case c.verb == "rm" && c.has("--volumes"):
+		if c.value("-p") == "shop" { // a project also owns the volumes that its jobs no longer mount
+			for _, volume := range projectVolumes {
+				y.intendRemoval(c, volume, nil)
+			}
+		}
 		for _, d := range y.dataOfJobs(c.jobsIn(c.before)...) {
 			if d.volume != "" {
 				y.intendRemoval(c, d.volume, nil)

@@ -161,6 +161,7 @@ func (y *year) drawAll() {
 	if priorities != nil {
 		y.do("forecast %s", y.machines[priorities.IntN(len(y.machines))])
 	}
+	y.drawMistake()
 }
 
 func (y *year) dice(r *rand.Rand) dice {

@@ -24,6 +24,7 @@ type ledger struct {
 	states     map[string]state      // all that was ever written, by its log
 	containers []*container          // the last start of each
 	completed  map[string]*container // by job, the last complete run of a program that overwrites
+	lastLogs   map[string]string     // by real directory, the log that a container last wrote there
 	doubts     []doubt
 	verdicts   []func()  // see later
 	faults     []finding // of starts that nothing can excuse

@@ -114,6 +114,7 @@ type year struct {
 	census     census
 	outside    outside
 	owedAlerts []*owedAlert
+	undos      []undo
 	protected  map[string]time.Time // by URL: since when all machines have asked for a password
 	failed     []check              // with -keep-going, the checks that have failed
 }
@@ -156,6 +157,7 @@ func newYear(c *cluster) *year {
 	y.asks = newAsks()
 	y.trails = map[servicePath]*trail{}
 	y.completed = map[string]*container{}
+	y.lastLogs = map[string]string{}
 	y.data = map[string]*data{}
 	y.states = map[string]state{"": {}}
 	y.census = census{slots: map[slot][]*instance{}, scheduled: map[string]bool{}}

@@ -105,5 +105,6 @@ func (y *year) writeTo(c *container, dir string) (before, after string) {
 	}
 
 	y.states[now[logFile]] = state{time.Now(), now}
+	y.lastLogs[dir] = now[logFile]
 	return was[logFile], now[logFile]
 }

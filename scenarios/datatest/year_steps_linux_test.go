@@ -6,6 +6,7 @@ import (
 	"encoding/csv"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -65,6 +66,8 @@ func (y *year) happen(verb, args string) {
 		y.powerCut(y.duration(subject))
 	case "await":
 		y.expect(subject+" runs", func() bool { return y.runs(subject + ".0") })
+	case "undo":
+		y.undoDeletions()
 	case "reach":
 		y.compareReach()
 	case "mend":
@@ -203,6 +206,7 @@ func (y *year) finish() {
 	y.checkKept()
 	y.checkOutsideKept()
 	y.checkMoments()
+	y.undoDeletions()
 }
 
 // wait lets time pass, and watches the cluster meanwhile.
@@ -312,13 +316,15 @@ type call struct {
 	beside  []*call    // the commands that ran at the same time
 	file    release    // its Compose file
 	ships   release    // of a deploy
+	stakes  []*atStake // what it may delete
 	effects []func()   // what the ledger has to note unless the command is refused
 
 	interrupt func()        // presses Ctrl-C
 	done      chan struct{} // closed when code and out are final
 	code      int
 	out       transcript // nothing in it may switch a check off
-	refused   bool       // it has ended, and claims to have changed nothing
+	stderr    transcript
+	refused   bool // it has ended, and claims to have changed nothing
 }
 
 // commandLimit is when the operator presses Ctrl-C.
@@ -377,6 +383,7 @@ func (y *year) command(m *machine, line string) *call {
 	y.noteComposeFile(c, c.file)
 	y.noteTarget(c)
 	y.noteIntent(c)
+	y.noteStakes(c)
 	y.launch(c)
 	if !background {
 		y.until(2*commandLimit, func() bool { return !slices.Contains(y.calls, c) })
@@ -391,7 +398,8 @@ func (y *year) launch(c *call) {
 		y.dialers[agent] = agent.ServeLocalAPI()
 	}
 	run := commands.Call{
-		Args: slices.Clone(c.args), Stdin: strings.NewReader(c.input()), Stdout: &c.out, Stderr: &c.out, Dial: y.dialers[agent],
+		Args: slices.Clone(c.args), Stdin: strings.NewReader(c.input()), Stdout: &c.out, Stderr: io.MultiWriter(&c.out, &c.stderr),
+		Dial:    y.dialers[agent],
 		Environ: []string{"DOCKER_HOST=unix://" + filepath.Join(y.nodes.Dir, "no-docker")},
 	}
 	if c.remote {
@@ -430,6 +438,7 @@ func (y *year) reap() {
 			c.refused = y.isRefusal(c)
 			y.settleLayouts(c, y.viewOf(c.on))
 			y.noteResult(c)
+			y.noteUndos(c)
 			y.noteRelease(c)
 			y.noteMistake(c)
 			y.checkStarts()

@@ -126,6 +126,11 @@ func describeEndedCopies(ctx context.Context, report output.Reporter, c console.
 	} else {
 		deletion.Report(report, copies)
 	}
+
+	// The primary decides on each copy only after the change.
+	if len(copies) > 0 && !f.DryRun {
+		report.Notef("A copy that stays, or is set aside because its last update fails, needs no restore. To find it: orch volume ls")
+	}
 }
 
 // DeletedVolumes lists the deleted data of the cluster, and warns of the nodes that may have more.
