@@ -108,6 +108,7 @@ func TestMoveRequestEndsWithItsJobWhileTheNodeIsDown(t *testing.T) {
 				r.must("rm -d shop-db")
 				r.run(composeIn(t, "\nservices: {db: "+service+"}") + "up -d --wait-timeout 5")
 				r.Nodes[0].Start()
+				r.Pass(30 * time.Second) // the old container stops, and the new one starts
 				r.awaitTask("shop-db", 0)
 				r.must("node resume n2")
 				r.NoStarts(90*time.Second, "after the job was recreated")
