@@ -39,7 +39,7 @@ func (j *Job) UntilAttended(ctx context.Context) error {
 		}
 
 		// The override that the node offers works only while the task exists, so the command keeps waiting.
-		if why := s.whyHeldBack(); why != "" {
+		if why := s.whyHeldBack(); why != "" && j.Now().Sub(begun) < overrideWait {
 			if why != warned {
 				j.clear()
 				j.Report().Warnf("%s: %s", s.Tasks[0].ID, why)

@@ -62,5 +62,8 @@ func (w *Waiter) UntilBack(ctx context.Context, node api.Node, before []api.Task
 
 // isStartingUp reports whether a task is on its way to working, and has not failed yet.
 func isStartingUp(task api.Task) bool {
-	return task.State.Live() && task.Health != "unhealthy" && task.Restarts == 0 && task.Failures == 0 && !awaitsWriter(task)
+	if awaitsWriter(task) || awaitsDisk(task) {
+		return false
+	}
+	return task.State.Live() && task.Health != "unhealthy" && task.Restarts == 0 && task.Failures == 0
 }

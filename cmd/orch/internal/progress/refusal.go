@@ -40,6 +40,11 @@ func (r *refusal) isFinal(ctx context.Context, j *Job, s Status, outcome Outcome
 		return true, nil
 	}
 
+	// A host that has just booted may still be mounting its disks.
+	if slices.ContainsFunc(s.Tasks, awaitsDisk) {
+		return false, nil
+	}
+
 	// The node may not have noticed yet that a user has just stopped the other writer.
 	if slices.ContainsFunc(s.Tasks, awaitsWriter) && now.Sub(r.began) < writerWait {
 		return false, nil

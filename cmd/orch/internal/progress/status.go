@@ -157,7 +157,7 @@ func (s Status) hasFailed(t api.Task) bool {
 
 // isRefused reports whether no node takes t, or its node refuses to start it.
 func (s Status) isRefused(t api.Task) bool {
-	if awaitsWriter(t) {
+	if awaitsWriter(t) || awaitsDisk(t) {
 		return !s.isOld(t) // an old task is about to be replaced
 	}
 	if s.makesRoom {

@@ -1,6 +1,6 @@
 package progress
 
-// This file reports containers that orch did not start, and that can write to the data of a job.
+// This file reports what keeps a task from its data: a missing disk, or another container that can write to it.
 
 import (
 	"time"
@@ -14,13 +14,19 @@ const writerWait = 5 * time.Second
 // awaitsWriter reports whether the task cannot start until a user stops such a container.
 func awaitsWriter(task api.Task) bool { return task.ReasonCode == api.ReasonAwaitsWriter }
 
+// awaitsDisk reports whether the task cannot start until a disk is mounted.
+func awaitsDisk(task api.Task) bool { return task.ReasonCode == api.ReasonAwaitsDisk }
+
+// overrideWait is how long a one-off command waits for its data. It has to end, or the commands of a cron job would pile up.
+const overrideWait = 5 * time.Minute
+
 // whyHeldBack returns why the node of a job's only task has accepted it, but does not start it on its
 // data. It returns "" for any other task.
 func (s Status) whyHeldBack() string {
 	if len(s.Tasks) != 1 {
 		return ""
 	}
-	if task := s.Tasks[0]; task.ReasonCode == api.ReasonAwaitsDisk || awaitsWriter(task) {
+	if task := s.Tasks[0]; awaitsDisk(task) || awaitsWriter(task) {
 		return task.Reason
 	}
 	return ""

@@ -99,6 +99,9 @@ func mountsHere(w *world.World, job *record.Job, task *record.Assignment) []api.
 	})
 }
 
+// logDir holds no database, and separate instances of a program often share it.
+const logDir = "/var/log"
+
 // compare notes in the sharer what the mounts of two tasks have in common.
 func (s *Sharer) compare(spec *api.Job, mounts []api.Volume, other *api.Job, otherMounts []api.Volume) {
 	shared := api.Job{Volumes: mounts}.BothWrite(api.Job{Volumes: otherMounts})
@@ -117,7 +120,7 @@ func (s *Sharer) compare(spec *api.Job, mounts []api.Volume, other *api.Job, oth
 	for _, a := range mounts {
 		for _, b := range otherMounts {
 			sameSource := a.Source == b.Source || cmp.Or(a.Directory(), a.Source) == cmp.Or(b.Directory(), b.Source)
-			if sameSource && a.Target == b.Target {
+			if sameSource && a.Target == b.Target && !isWithin(a.Target, logDir) {
 				matches = append(matches, min(a.Source, b.Source))
 			}
 		}
@@ -129,15 +132,15 @@ func (s *Sharer) compare(spec *api.Job, mounts []api.Volume, other *api.Job, oth
 }
 
 // WarnOfSharers returns the warning for a task that runs beside the sharers, or nil. Different
-// programs of one project share their data by design.
-func WarnOfSharers(sharers []Sharer) *reason.Reason {
+// programs of one project share their data by design, and so do backups and one-off commands.
+func WarnOfSharers(spec *api.Job, sharers []Sharer) *reason.Reason {
 	for _, sharer := range sharers {
 		if sharer.SameProgram {
 			return reason.New(reason.SameProgram, sharer.Job, sharer.Data)
 		}
 	}
 	for _, sharer := range sharers {
-		if sharer.OtherProject {
+		if sharer.OtherProject && isService(spec) {
 			return reason.New(reason.SharedData, sharer.Job, sharer.Data)
 		}
 	}

@@ -93,7 +93,7 @@ func (s WriterSearch) Warning(spec *api.Job) *reason.Reason {
 			return reason.New(reason.OtherWriter, writer.Name, s.Node, writer.Data)
 		}
 	}
-	return WarnOfSharers(s.Sharers)
+	return WarnOfSharers(spec, s.Sharers)
 }
 
 // describeDuplicate names the first writer that runs the job's image, says what stopping it would
