@@ -216,7 +216,11 @@ func (m *Manager) findDeleted(ctx context.Context, name, node string) (api.Delet
 func (m *Manager) PurgeVolume(ctx context.Context, name, node string) ([]api.VolumeCopy, error) {
 	if !api.IsDeletedVolumeName(name) {
 		const purge = true
-		return m.removeVolume(ctx, name, node, purge)
+		removed, err := m.removeVolume(ctx, name, node, purge)
+		if api.CodeOf(err) == api.VolumeNotFound {
+			err = rpc.AsError(err).WithHint("a deleted volume has its own name; to find it, run: orch volume ls --deleted")
+		}
+		return removed, err
 	}
 
 	if err := m.state.Ready(); err != nil {

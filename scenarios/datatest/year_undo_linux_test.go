@@ -21,7 +21,7 @@ const checkUndo check = "undo" // a deleting command prints a line on stderr tha
 var mistakesEvery = flag.Uint64("mistakes-every", 5, "one in how many years ends with an operator's mistakes")
 
 // restoreHint matches the volume, the node, the command without the new name, and that name.
-var restoreHint = regexp.MustCompile(`To restore (?:volume|the copy of) (\S+) on (\S+) within 24 hours: (orch volume restore \S+) --as (\S+)`)
+var restoreHint = regexp.MustCompile(`To restore (?:volume|the outdated volume|the copy of) (\S+) on (\S+) within 24 hours: (orch volume restore \S+) --as (\S+)`)
 
 // An atStake is a listed volume or copy before a command that may delete it.
 type atStake struct {

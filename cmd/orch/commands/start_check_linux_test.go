@@ -102,6 +102,16 @@ func TestStartCheckSecondDatabase(t *testing.T) {
 	})
 }
 
+func TestStartCheckAllowsSharedLogsAndBackups(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.must("run --name a -v logs:/var/log/web web")
+		r.must("run --name b -v logs:/var/log/web web", "job a can also write to logs")
+		if got := r.must("run --name dump --type batch -v logs:/d tar").Err; strings.Contains(got, "can also write") {
+			t.Errorf("got %q for a backup, want no warning", got)
+		}
+	})
+}
+
 func TestStartCheckAdmitsOneOfTwoAtOnce(t *testing.T) {
 	for bug, want := range map[planted.Bug]int{0: 1, planted.IgnoresRivals: 2} {
 		withSearch(t, fmt.Sprint(want, " start"), func(t *testing.T, r searchRig) {
@@ -338,8 +348,8 @@ func TestStartCheckMissingDisk(t *testing.T) {
 			r.wantWait(name, missing)
 		}
 		r.wantAlertOf("backup")
-		r.run("run --rm --name x -v /mnt/disk:/d"+onFirstNode+"--timeout 20s x").Want(t, exit.NoExec, missing, "orch move x.0 n0")
-		r.run("run --name y -v /mnt/disk:/d"+onFirstNode+"--timeout 20s y").Want(t, exit.Waiting, missing, "orch move y.0 n0")
+		r.run("run --rm --name x -v /mnt/disk:/d"+onFirstNode+"x").Want(t, exit.NoExec, missing, "orch move x.0 n0")
+		r.run("run --name y -v /mnt/disk:/d"+onFirstNode+"y").Want(t, exit.Waiting, missing, "orch move y.0 n0")
 
 		r.Nodes[0].Engine.Mount("/mnt/disk", true)
 		for name := range jobs {

@@ -112,6 +112,15 @@ func TestDeletedFromAnotherCheckout(t *testing.T) {
 	})
 }
 
+func TestDeletedVolumeIsNotPurgedByItsPlainName(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.createWith(0, "app", "rows")
+		r.must("volume rm app")
+		r.run("volume rm --purge app").Want(t, exit.NotFound, "orch volume ls --deleted")
+		r.wantDeleted(1)
+	})
+}
+
 func TestDeletedOnTheWrongNode(t *testing.T) {
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.createWith(0, "app", "old")

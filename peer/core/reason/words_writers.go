@@ -21,7 +21,7 @@ const (
 	StartAnyway Code = "%s. To start on this data anyway, run: orch move %s %s"
 
 	SharedData     Code = "job %s can also write to %s"
-	SameProgram    Code = "job %s runs the same image and command on %s; two instances of a database would corrupt it"
+	SameProgram    Code = "job %s runs the same image and command on %s; this is safe only if the program can share its files"
 	SecondInstance Code = "job %s runs the same image and command on %s, and two instances of a database would corrupt it. " +
 		"To replace that job, run: orch stop %[1]s"
 

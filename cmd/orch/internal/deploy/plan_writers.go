@@ -132,7 +132,7 @@ func (dc *dataChecker) checkDuplicate(s compose.Service, other api.Job) error {
 				"first run: orch stop -p %[1]s", other.Project())
 	}
 
-	dc.report.Warnf("%s (project %s)", text, other.Project())
+	dc.report.Warnf("%s (project %s). If it looks like a second instance of that job, it will wait", text, other.Project())
 	return nil
 }
 

@@ -89,18 +89,43 @@ func (d Deletion) Report(report output.Reporter, removed []api.VolumeCopy) {
 		return !plan.Leftover && !slices.ContainsFunc(removed, func(entry api.VolumeCopy) bool { return entry.Engine == plan.Engine })
 	})
 
-	for _, entry := range d.Warn(report, removed) {
-		deleted := d.planFor(entry).Name
-
-		// Only the primary gets the volume's name back, and only if that is free. So all printed commands work, in any order.
+	// Only one entry gets the volume's name back, and only if that is free. So all printed commands work, in any order.
+	restorable := d.Warn(report, removed)
+	current := d.mostCurrent(restorable)
+	for _, entry := range restorable {
+		plan := d.planFor(entry)
 		as := d.volume
-		isPrimary := entry.Engine == d.plans[0].Engine && !entry.Copy && entry.Path == ""
-		if !isPrimary || isNameTaken {
-			_, id, _ := strings.Cut(deleted, "@")
+		if entry.Engine != current || isNameTaken {
+			_, id, _ := strings.Cut(plan.Name, "@")
 			as = fmt.Sprintf("%.100s-%s", d.volume, id)
 		}
-		report.Notef("To restore %s within 24 hours: orch volume restore %s --as %s", describe(entry), deleted, as)
+
+		what := describe(entry)
+		if plan.Leftover {
+			what = "the outdated " + what
+		}
+		report.Notef("To restore %s within 24 hours: orch volume restore %s --as %s", what, plan.Name, as)
+		if entry.Path != "" {
+			report.Notef("It was an anonymous volume. To use it again, mount the restored volume by its name at %s", entry.Path)
+		}
 	}
+}
+
+// mostCurrent returns the engine of the entry with which a named volume's jobs should continue, or "". That is the primary or,
+// if its deletion is final, the newest copy.
+func (d Deletion) mostCurrent(restorable []api.VolumeCopy) (engine string) {
+	var newest time.Time
+	for _, entry := range restorable {
+		primary := d.plans[0]
+		if entry.Engine == primary.Engine && !entry.Copy && entry.Path == "" {
+			return entry.Engine
+		}
+		if primary.Outcome == api.DeletionFinal && entry.Copy && entry.Shows != nil && entry.Shows.After(newest) {
+			engine = entry.Engine
+			newest = *entry.Shows
+		}
+	}
+	return engine
 }
 
 func (d Deletion) planFor(entry api.VolumeCopy) api.VolumeDeletion {

@@ -1,0 +1,42 @@
+package preview
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+)
+
+func TestOneRestoreCommandReusesTheName(t *testing.T) {
+	older, newer := time.Unix(100, 0), time.Unix(200, 0)
+	entries := []api.VolumeCopy{
+		{Name: "db", Engine: "a", NodeName: "a"},
+		{Name: "db", Engine: "b", NodeName: "b", Copy: true, Shows: &older},
+		{Name: "db", Engine: "c", NodeName: "c", Copy: true, Shows: &newer},
+		{Name: "db", Engine: "d", NodeName: "d"},
+	}
+
+	for primary, want := range map[api.DeletionOutcome]string{
+		api.DeletionRestorable: "restore db@a --as db\n",
+		api.DeletionFinal:      "restore db@c --as db\n",
+	} {
+		deletion := Deletion{volume: "db", plans: []api.VolumeDeletion{
+			{Name: "db@a", Engine: "a", Outcome: primary},
+			{Name: "db@b", Engine: "b", Outcome: api.DeletionRestorable},
+			{Name: "db@c", Engine: "c", Outcome: api.DeletionRestorable},
+			{Name: "db@d", Engine: "d", Outcome: api.DeletionRestorable, Leftover: true},
+		}}
+		var printed strings.Builder
+		deletion.Report(output.ReportTo(&printed), entries)
+
+		got := printed.String()
+		if !strings.Contains(got, want) || strings.Count(got, "--as db\n") != 1 {
+			t.Errorf("the primary is %s: got\n%s\nwant only %q to reuse the name", primary, got, want)
+		}
+		if want := "the outdated volume db on d"; !strings.Contains(got, want) {
+			t.Errorf("got\n%s\nwant %q", got, want)
+		}
+	}
+}
