@@ -143,7 +143,7 @@ func (m *meter) measure(w *world.World, job *record.Job, readings Readings) Load
 		current, known := m.sampleOf(task, readings, w.Now)
 		past := m.slots[task.slot]
 		if known && showsDemand(task, current) {
-			past.noteDemand(job, current)
+			past.noteDemand(job, task, current)
 			delete(overloads, task.slot)
 		}
 
@@ -154,7 +154,7 @@ func (m *meter) measure(w *world.World, job *record.Job, readings Readings) Load
 		case overloads[task.slot] > 0: // counted below
 		case isAtWork(task, current, past), w.Bug == planted.TakesStartAsLoad:
 			load.count(task.slot, current.use)
-		case task.healthy && task.recovers && !current.awaitsPort:
+		case task.healthy && task.recovers && !current.awaitsPort, resumesWork(task, current, past):
 			recovering = append(recovering, task)
 		default:
 			load.Ignored++
@@ -169,7 +169,7 @@ func (m *meter) measure(w *world.World, job *record.Job, readings Readings) Load
 		return load
 	}
 
-	// The successor of a lost worker gets its share of the work at once, which would hide that share
+	// The successor of a failed task gets its share of the work at once, which would hide that share
 	// during the warm-up. The limit keeps its start from looking like more work.
 	limit := min(load.AtLeast/api.CPUs(load.Measured), job.Spec.Autoscale.CPU)
 	for _, task := range recovering {

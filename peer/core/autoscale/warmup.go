@@ -23,11 +23,12 @@ const (
 // isAtWork reports whether a task's CPU use comes from its work.
 func isAtWork(task instance, current sample, past *slotHistory) bool {
 	// Another warm-up after each failure would hide the overload that causes the failures.
-	if (task.hasFailed || task.recovers) && past.wasHealthy && current.HasClients {
+	served := current.Age - current.listenedAt
+	mayBeOverloaded := !past.keptUp || current.HasBacklog || !task.healthy && served >= warmUp
+	if resumesWork(task, current, past) && mayBeOverloaded {
 		return true
 	}
 
-	served := current.Age - current.listenedAt
 	switch {
 	case !task.healthy:
 		return false
@@ -37,6 +38,11 @@ func isAtWork(task instance, current sample, past *slotHistory) bool {
 		return served >= warmUp
 	}
 	return served >= warmUp+task.startPeriod
+}
+
+// resumesWork reports whether a task has clients again after a failure in its slot.
+func resumesWork(task instance, current sample, past *slotHistory) bool {
+	return (task.hasFailed || task.recovers) && past.wasHealthy && current.HasClients
 }
 
 // listensAsDeclared reports whether one of the TCP ports that the spec declares is open, or it declares none.
@@ -65,6 +71,7 @@ func hasFailed(task *record.Assignment) bool {
 type slotHistory struct {
 	hash       string
 	wasHealthy bool
+	keptUp     bool // its use was not high when it last showed the demand, so a restart has another cause
 
 	overload   api.CPUs // the last use that showed the demand, if it was high and came from clients
 	overloadAt time.Time
@@ -95,9 +102,14 @@ func showsDemand(task instance, current sample) bool {
 }
 
 // noteDemand remembers whether clients are overloading the slot's task.
-func (h *slotHistory) noteDemand(job *record.Job, current sample) {
+func (h *slotHistory) noteDemand(job *record.Job, task instance, current sample) {
+	if h.keptUp && !current.HasBacklog && !isAtWork(task, current, h) {
+		return // the use comes from a start
+	}
+
+	h.keptUp = float64(current.use) <= highUse(job)
 	h.overload = 0
-	if current.HasClients && float64(current.use) > highUse(job) {
+	if current.HasClients && !h.keptUp {
 		h.overload = current.use
 		h.overloadAt = current.receivedAt
 	}

@@ -1,6 +1,7 @@
 package autoscale_test
 
 import (
+	"cmp"
 	"fmt"
 	"testing"
 	"time"
@@ -19,8 +20,8 @@ type moment struct {
 	second int
 }
 
-// secondsUntilIncrease runs rounds in which each running task uses 1.5 times its target. It returns 0 if the job
-// has not scaled up after six minutes.
+// secondsUntilIncrease runs rounds in which each running task uses 1.5 times its target, unless change sets its CPU time.
+// It returns 0 if the job has not scaled up after six minutes.
 func (s *service) secondsUntilIncrease(change func(moment)) int {
 	step := autoscale.NewWatch()
 	for second := 5; second <= 360; second += 5 {
@@ -31,7 +32,7 @@ func (s *service) secondsUntilIncrease(change func(moment)) int {
 			task.ContainerID = fmt.Sprint(slot)
 			reading := autoscale.Reading{Container: task.ContainerID, Age: time.Duration(second) * time.Second}
 			change(moment{task, &reading, second})
-			reading.CPU = reading.Age * 15 / 100
+			reading.CPU = cmp.Or(reading.CPU, reading.Age*15/100)
 			readings.Add(task.Owner(), []autoscale.Reading{reading})
 		}
 		if step(s.world, s.job, readings, 0).Tasks > s.job.Replicas() {
@@ -73,6 +74,20 @@ func TestStartIsToldFromLoad(t *testing.T) {
 		}
 	}
 
+	// Idle tasks restart after a minute, and use the CPU for 25 s.
+	restartIdle := func(hasBacklog bool) func(moment) {
+		return func(m moment) {
+			m.HasClients = true
+			m.CPU = time.Millisecond
+			if m.second > 60 {
+				m.Age -= time.Minute
+				m.CPU = min(m.Age, 25*time.Second)
+				m.Restarts = 1
+				m.HasBacklog = hasBacklog
+			}
+		}
+	}
+
 	for _, tt := range []struct {
 		name   string
 		spec   func(*api.Job)
@@ -89,6 +104,8 @@ func TestStartIsToldFromLoad(t *testing.T) {
 		{"a start period", startPeriod, func(m moment) { m.HasClients = true }, 155},
 		{"clients wait during the start period", startPeriod, func(m moment) { m.HasBacklog = true }, 35},
 		{"restarts under load", startPeriod, restartInTurn(true, runtime.Healthy), 20},
+		{"a costly restart of idle tasks", port, restartIdle(false), 0},
+		{"clients wait after such a restart", port, restartIdle(true), 70},
 		{"restarts without clients", port, restartInTurn(false, runtime.Healthy), 0},
 		{"restarts of tasks that were never healthy", port, restartInTurn(true, runtime.HealthStarting), 0},
 		{"unhealthy under load", port, func(m moment) {
