@@ -41,6 +41,8 @@ type Tasks struct {
 	seenHealthy  map[string]time.Time // by container: the start of the run that was seen healthy
 	hookRuns     []*hookRun           // the flows that wait for hooks
 	outages      outageHistory
+
+	stoppedWithJob map[string]bool // see [reconcile.State.StoppedWithJob]
 }
 
 // slotState is a node's private state for a slot. Unlike [world.SlotMemory], it is not part of snapshots.
@@ -83,6 +85,7 @@ func (t *Tasks) localState(w *world.World) *reconcile.State {
 		Busy:                t.ledger.blockedSlots(),
 		OldInstanceRestarts: t.oldInstanceRestarts(),
 		StopRequested:       t.stopRequests,
+		StoppedWithJob:      t.stoppedWithJob,
 		SeenHealthy:         t.seenHealthy,
 		AllJobsKnown:        t.table.isComplete(w),
 		Unwanted:            t.unwantedGlobalJobs(w),
@@ -141,13 +144,16 @@ func (t *Tasks) attachLookups(w *world.World, local *reconcile.State) {
 // pruneStopRequests forgets the stop requests for containers that are gone.
 func (t *Tasks) pruneStopRequests() {
 	remaining := map[string]time.Time{}
+	withJob := map[string]bool{}
 	for i := range t.machine.listing.Containers {
 		id := t.machine.listing.Containers[i].ID
 		if requestedAt, ok := t.stopRequests[id]; ok {
 			remaining[id] = requestedAt
+			withJob[id] = t.stoppedWithJob[id]
 		}
 	}
 	t.stopRequests = remaining
+	t.stoppedWithJob = withJob
 }
 
 // noteHealthy remembers which containers have been healthy since they last started.
@@ -303,6 +309,11 @@ type taskFlow struct {
 	secrets  []api.SecretFile // the job's secret files when the flow began
 	slowAt   time.Time        // when to record the task as starting; zero means never
 	unwanted bool             // nobody wants the task any more
+
+	// These are for a restart in place.
+	restarted *record.Assignment // the slot's record before the restart
+	stop      *stopRun           // set while the old container stops
+	yielded   bool               // an update has taken over the slot, so the flow only completes the stop
 }
 
 // flowOn returns a background operation that runs body on a task's containers. The task is marked as busy until the
@@ -312,13 +323,20 @@ func (t *Tasks) flowOn(key record.SlotKey, body func(*taskFlow)) *taskFlow {
 	run := func(*flow.Flow) {
 		body(f)
 		_ = f.Do(effect.List{}) // refresh the container list before the reconciler sees the slot again
-		t.ledger.endWork(key)
+		if f.yielded {
+			t.ledger.endStop(f.stop.container)
+		} else {
+			t.ledger.endWork(key)
+		}
 	}
 
 	watch := func(local *reconcile.State) {
-		if f.job != nil { // only flows that start a task have a job
+		if f.yielded {
+			t.watchStop(f.stop, local)
+		} else if f.job != nil { // only flows that start a task have a job
 			t.failStalledRepair(f, local.Now)
 			t.watchStart(f, local)
+			f.yieldToUpdate(local.Now)
 		}
 	}
 

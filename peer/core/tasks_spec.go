@@ -142,7 +142,7 @@ func (t *Tasks) networkFor(spec *api.Job, slot int) string {
 	if spec.NetworkOf() == "" {
 		return ""
 	}
-	if _, running := reconcile.NetworkOwners(spec, slot, t.index.Jobs, t.machine.listing.Containers); len(running) > 0 {
+	if _, running := reconcile.NetworkOwners(spec, slot, t.index.Jobs, t.machine.byJob[spec.NetworkOf()]); len(running) > 0 {
 		return running[len(running)-1].ID
 	}
 	return ""

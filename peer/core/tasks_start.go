@@ -214,13 +214,48 @@ func (f *taskFlow) restart(old action.Container, grace time.Duration, spec *runt
 
 	spec.Pull = PullAfterFetch(spec.Pull)
 	t.recordStopRequest(old.ID, f.Now)
+	f.stop = &stopRun{flow: f.Flow, container: old, grace: grace, began: f.Now}
 	err := t.stopWithHooks(f.Flow, old, grace)
+	if f.yielded {
+		return
+	}
+
+	f.stop = nil
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 		// The task still runs, and its record will say so.
 		t.log.WithField("task", old.Labels.Task()).WithError(err).Warn("cannot restart the task: failed to stop its container")
 		return
 	}
 	f.launch(spec)
+}
+
+// yieldToUpdate turns a restart in place into an ordinary stop if the job changes while the old container stops. The new version can
+// then start at once. If the two must not overlap, the restart goes on, and the update keeps a running task to fall back on.
+func (f *taskFlow) yieldToUpdate(now time.Time) {
+	if f.stop == nil || f.unwanted || !f.restarted.Good() {
+		return
+	}
+
+	t := f.tasks
+	job := t.index.Job(f.start.Key.Job)
+	if job == nil || f.restarted.IsUpToDate(job) || job.Spec.Update.Paused {
+		return
+	}
+	if job.Spec.StopFirst() || f.job.Spec.StopFirst() || len(f.stop.container.Kept) > 0 {
+		return
+	}
+
+	f.yielded = true
+	t.ledger.beginStop(f.stop.container)
+	t.ledger.endWork(f.start.Key)
+	t.table.updateSlot(f.start.Key, f.start.Epoch, now, func(assignment *record.Assignment) {
+		assignment.State = api.Stopping
+		assignment.SetReason(reason.New(reason.JobChanged))
+
+		// The successor has to pass the checks of an update.
+		assignment.ReplacedHash = f.restarted.LastGood()
+		t.table.updateRequiredPorts(f.restarted, assignment)
+	})
 }
 
 // decryptSecrets returns the decrypted secret files for the starting task.
@@ -315,6 +350,7 @@ func (t *Tasks) RestartTask(
 	t.table.updateSlot(key, epoch, now, func(assignment *record.Assignment) { markStarting(assignment, start) })
 
 	restart := t.startFlow(start, func(f *taskFlow, spec *runtime.Spec) { f.restart(container, grace, spec) })
+	restart.restarted = current
 	return restart.Flow, nil
 }
 

@@ -70,18 +70,57 @@ func (t *Tasks) noteFinishing(local *reconcile.State) {
 // After a failure, a later tick retries.
 func (t *Tasks) stopFlow(s action.Stop) *flow.Flow {
 	t.ledger.beginStop(s.Container)
-	return t.flows.add(func(f *flow.Flow) {
+	t.noteStoppedJob(&s.Container)
+
+	stop := &stopRun{container: s.Container, grace: s.Grace}
+	run := func(f *flow.Flow) {
+		stop.began = f.Now
 		log := t.log.WithField("task", s.Container.Labels.Task())
 		log.WithField("why", s.Why.String()).Info("stopping")
 		err := t.stopWithHooks(f, s.Container, s.Grace)
-		if err != nil && !errors.Is(err, runtime.ErrNotFound) {
+		if err != nil && !stop.shortened && !errors.Is(err, runtime.ErrNotFound) {
 			log.WithError(err).Warn("failed to stop the container, retrying")
 			t.failedCalls[s.Container.ID] = f.Now
 		}
 
 		_ = f.Do(effect.List{}) // refresh the container list before the reconciler sees the container again
 		t.ledger.endStop(s.Container)
-	})
+	}
+
+	stop.flow = t.flows.addWatched(run, func(local *reconcile.State) { t.watchStop(stop, local) })
+	return stop.flow
+}
+
+// A stopRun is a flow that waits for a container to stop.
+type stopRun struct {
+	flow      *flow.Flow
+	container action.Container
+	grace     time.Duration
+	began     time.Time
+	shortened bool // the flow was canceled for a stop with less grace
+}
+
+// watchStop runs on every tick during a stop. It cancels the stop if a user allows less time, so that the reconciler issues a new one.
+func (t *Tasks) watchStop(stop *stopRun, local *reconcile.State) {
+	t.noteStoppedJob(&stop.container)
+
+	elapsed := max(0, local.Now.Sub(stop.began))
+	if local.ShortensStop(&stop.container, stop.grace-elapsed) {
+		stop.shortened = true
+		stop.flow.Cancel()
+	}
+}
+
+// noteStoppedJob remembers if the job of a stopping container is stopped. The job's next start then waits for the exit, as in Docker.
+func (t *Tasks) noteStoppedJob(container *action.Container) {
+	if job := t.index.Job(container.Labels.Job); job == nil || !job.Stopped {
+		return
+	}
+
+	if t.stoppedWithJob == nil {
+		t.stoppedWithJob = map[string]bool{}
+	}
+	t.stoppedWithJob[container.ID] = true
 }
 
 // remove deletes an exited container. After a failure, a later tick retries.

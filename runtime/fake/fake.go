@@ -46,6 +46,8 @@ type Behaviour struct {
 	// CPUTime replaces CPUs for a use that varies. It returns the container's total, or false if the
 	// container cannot be measured. It must not call the driver.
 	CPUTime func(runtime.Container) (time.Duration, bool)
+
+	Network string // see [runtime.Container.Network]; a sidecar has that of its owner
 }
 
 // Driver is a container engine in memory. If Script is set, that must be before the first

@@ -81,6 +81,11 @@ func (d *Driver) create(spec runtime.Spec) (*container, error) {
 		c.ID = fmt.Sprintf("%s#%d", name, d.starts[name])
 	}
 
+	c.Network = does.Network
+	if owner := d.containers[spec.Network]; owner != nil {
+		c.Network = owner.Network
+	}
+
 	c.Kept = declaredPaths(c.Anonymous)
 	d.containers[c.ID] = c
 	d.history = append(d.history, Entry{At: time.Now(), Event: Starting, ID: c.ID, Labels: l})

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
+	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
 
@@ -17,7 +18,7 @@ import (
 func withSlowStop(t *testing.T, bug planted.Bug, flags string, test func(*operator)) {
 	onSmallNodes(t, 1, func(_ *testing.T, o *operator) {
 		o.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = bug })
-		o.Script(fake.Behaviour{StopTakes: 8 * time.Minute})
+		o.Play(func(s runtime.Spec) fake.Behaviour { return fake.Behaviour{StopTakes: 8 * time.Minute, Network: s.Labels.Task().String()} })
 		o.orch("run --name worker --stop-timeout 10m --update-monitor 1s --reserve-cpu .1 "+flags+" v1", exit.Done)
 		test(o)
 	})
@@ -61,6 +62,7 @@ func TestCommandsBesideAStop(t *testing.T) {
 		{"update worker --image v2", "rollback worker", 3},
 		{"update worker --image v2", "restart -d worker.0", 2},
 		{"scale -d worker=0", "scale worker=1", 2},
+		{"restart -d worker.0", "update worker --image v2", 2},
 	} {
 		t.Run(tt.second, func(t *testing.T) {
 			withSlowStop(t, 0, "", func(o *operator) {
@@ -87,6 +89,106 @@ func TestStopBlocksWhatMustNotOverlap(t *testing.T) {
 		o.Pass(2 * time.Minute)
 		o.runs("worker", "v2")
 		o.printsSoon("explain worker.0", "worker.0@2 on n0")
+	})
+}
+
+func TestStartAwaitsAStop(t *testing.T) {
+	const first = "--update-order stop-first"
+	const update = "update -d worker --image v2"
+	for name, tt := range map[string]struct{ flags, first, second string }{
+		"stopped":               {"", "stop -d worker", "restart -d worker"},
+		"global":                {"--type global", "stop -d worker", "restart -d worker"},
+		"scratch":               {"-v cache:/d --scratch /d", "scale -d worker=0", "scale -d worker=1"},
+		"recreated":             {first, "rm -d worker", "run -d --name worker " + first + " v1"},
+		"withdrawn with data":   {"-v data:/d", update, "rollback -d worker"},
+		"withdrawn with a port": {"-p 8080:80", update, "rollback -d worker"},
+		"withdrawn, stop-first": {first, update, "rollback -d worker"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSlowStop(t, 0, tt.flags, func(o *operator) {
+				o.Pass(time.Second)
+				began := o.Now()
+				o.orch(tt.first, exit.Done)
+				o.Pass(10 * time.Second)
+				o.orch(tt.second, exit.Done)
+				o.Pass(7 * time.Minute)
+				o.WantStarts(began, 0, "the old instance still runs")
+
+				o.Pass(time.Minute)
+				o.WantStarts(began, 1, "the old instance has exited")
+				o.runs("worker", "v1")
+			})
+		})
+	}
+}
+
+func TestShortenAStop(t *testing.T) {
+	for command, want := range map[string]int{"rm -d -f worker": 0, "stop -d -t 1 worker": 0, "stop -d worker": 2} {
+		t.Run(command, func(t *testing.T) {
+			withSlowStop(t, 0, "", func(o *operator) {
+				o.orch("update worker --image v2", exit.Done)
+				o.Pass(5 * time.Second)
+				o.orch(command, exit.Done)
+				o.Pass(3 * time.Second)
+				o.Holds("only a shorter timeout kills", peertest.Running(want, "worker", o.Nodes...))
+			})
+		})
+	}
+}
+
+func TestSidecarBesideAStop(t *testing.T) {
+	withSlowStop(t, 0, "", func(o *operator) {
+		o.orch("run --name proxy --network container:worker --stop-timeout 1s v1", exit.Done)
+		o.Pass(time.Second)
+		began := o.Now()
+		o.orch("update worker --image v2", exit.Done)
+		o.Pass(5 * time.Second)
+		o.WantStarts(began, 2, "the sidecar joins the new task")
+		o.NoStarts(9*time.Minute, "the sidecar stays there")
+
+		o.orch("stop -d worker", exit.Done)
+		o.Pass(7 * time.Minute)
+		began = o.Now()
+		o.orch("restart worker", exit.Done)
+		o.Holds("the command has waited for the exit", peertest.Running(1, "worker", o.Nodes...))
+		o.Pass(5 * time.Second)
+		o.WantStarts(began, 2, "the sidecar joins the restarted task")
+	})
+}
+
+func TestRollbackOfAnUpdateBesideAStop(t *testing.T) {
+	withSlowStop(t, 0, "", func(o *operator) {
+		o.Play(func(s runtime.Spec) fake.Behaviour { return fake.Behaviour{Ends: s.Image == "bad", ExitCode: 1} })
+		o.orch("restart -d worker.0", exit.Done)
+		o.Pass(5 * time.Second)
+		o.orch("update worker --image bad", exit.Failed, "Rolled back")
+		o.Pass(8 * time.Minute)
+		o.runs("worker", "v1")
+	})
+}
+
+func TestNewRunBesideAStop(t *testing.T) {
+	withSlowStop(t, 0, "", func(o *operator) {
+		o.orch("run -d --name once --type batch --restart no --stop-timeout 10m v1", exit.Done)
+		o.Pass(5 * time.Second)
+		o.orch("stop -d once", exit.Done)
+		o.Pass(5 * time.Second)
+		o.orch("restart -d once", exit.Done)
+		o.printsSoon("ps --no-trunc once", "once.0@1 is still stopping on n0")
+	})
+}
+
+func TestRecreateDuringAStop(t *testing.T) {
+	withSlowStop(t, 0, "", func(o *operator) {
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			o.orch("rm worker", exit.Done, "may still be stopping")
+		}()
+
+		o.Pass(5 * time.Second)
+		o.orch("run --name worker v2", exit.Done)
+		<-done
 	})
 }
 

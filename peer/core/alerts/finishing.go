@@ -55,7 +55,7 @@ func FinishingConditions(w *world.World) (out []Condition) {
 // AddFinishing sets [api.Task.Finishing] from the reports of the live nodes. It calls view only if they have such instances.
 func AddFinishing(view func() *world.World, reports map[api.NodeID][]Condition, tasks []api.Task) {
 	var w *world.World
-	bySlot := map[record.SlotKey][]api.FinishingInstance{}
+	bySlot := map[record.PinKey][]api.FinishingInstance{} // an instance may be of an earlier run, or of a removed job of that name
 	for _, id := range slices.Sorted(maps.Keys(reports)) {
 		for fact := range factsOfType[FinishingInstance](reports[id]) {
 			if w == nil {
@@ -67,12 +67,12 @@ func AddFinishing(view func() *world.World, reports map[api.NodeID][]Condition, 
 
 			attempt := api.TaskID{Job: fact.Slot.Job, Index: fact.Slot.Slot, Epoch: fact.Epoch}
 			instance := api.FinishingInstance{Attempt: attempt.String(), Node: id, NodeName: w.NameOf(id), Stopping: fact.Stopping}
-			bySlot[fact.Slot] = append(bySlot[fact.Slot], instance)
+			bySlot[fact.Slot.PinKey()] = append(bySlot[fact.Slot.PinKey()], instance)
 		}
 	}
 
 	for i := range tasks {
 		task := &tasks[i]
-		task.Finishing = bySlot[record.SlotKey{Job: task.Job, Incarnation: task.Life, Slot: task.Index}]
+		task.Finishing = bySlot[record.SlotKey{Job: task.Job, Slot: task.Index}.PinKey()]
 	}
 }

@@ -105,6 +105,9 @@ func (s *State) startIfReady(
 	if s.isBlockedByContainers(key, attempt, containers) {
 		return nil // an old container may still be writing to the same data
 	}
+	if container == nil && s.wasWithdrawn(attempt, containers) {
+		return []action.Action{abandonAttempt(key, attempt, containers, "the job changed again before the task started")}
+	}
 	if !s.mayStartWriting(key) {
 		return s.awaitQuorum(key, attempt, container)
 	}
@@ -380,7 +383,7 @@ func (s *State) startOverdue(key record.SlotKey, attempt *record.Assignment) boo
 	// The wait for an instance that has to exit first does not count, because its stop timeout may be the longer one.
 	return !slices.ContainsFunc(s.Containers, func(old action.Container) bool {
 		justStopped := s.exitedAfterStopRequest(&old) && s.Now.Sub(old.FinishedAt) <= timeout
-		return old.Key() == key && s.mustExitFirst(&old, attempt) && (old.Stopping || justStopped)
+		return old.Key().PinKey() == key.PinKey() && s.mustExitFirst(&old, attempt) && (old.Stopping || justStopped)
 	})
 }
 

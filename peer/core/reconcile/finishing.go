@@ -56,7 +56,7 @@ func (s *State) isOutOfService(container *action.Container) bool {
 	if attempt == nil || !attempt.Involves(s.Self) {
 		return true
 	}
-	return container.Stopping && (attempt.State.Final() || attempt.ContainerID != container.ID)
+	return container.Stopping && (attempt.State.Final() || attempt.ContainerID != container.ID || !s.belongsToCurrentJob(attempt.Key))
 }
 
 // wasSpread reports whether a move that spreads replicas has replaced the container, and this node has capacity to keep it.

@@ -48,6 +48,7 @@ type State struct {
 	Busy                map[record.SlotKey]bool     // the slots that an action in progress blocks
 	OldInstanceRestarts map[record.SlotKey]Restarts // how often the old instance of a slot was restarted
 	StopRequested       map[string]time.Time        // when this run of the agent first told a container to stop, by its ID
+	StoppedWithJob      map[string]bool             // the containers that were stopping while their whole job was stopped, by ID
 	SeenHealthy         map[string]time.Time        // the start of each container that has been healthy since, by its ID
 	Finishing           map[string]world.Finishing  // the old instances that are finishing their work, by container ID
 
@@ -175,6 +176,12 @@ func (s *State) gracePeriod(container *action.Container) time.Duration {
 		return time.Duration(*job.StopTimeout)
 	}
 	return defaultTimeout
+}
+
+// ShortensStop reports whether a user has stopped or removed the container's job with less than the remaining grace period.
+func (s *State) ShortensStop(container *action.Container, remaining time.Duration) bool {
+	job := s.Jobs.Get(container.Labels.Job)
+	return job != nil && (job.Stopped || job.Removed) && s.gracePeriod(container) < remaining
 }
 
 // sawStart reports whether the current agent process started or restarted the container. Only then does the agent know

@@ -17,7 +17,7 @@ import (
 // the same node. This file ensures that the sidecar runs in the owner's current namespace.
 
 // NetworkOwners finds the task whose network namespace a sidecar joins, given the sidecar's spec and slot number. It
-// returns that task's slot and its running containers, oldest first.
+// returns that task's slot and its running containers, oldest first. Those that are stopping count only if there is no other.
 func NetworkOwners(
 	spec *api.Job, sidecarSlot int, jobs index.Map[*record.Job], containers []action.Container,
 ) (record.SlotKey, []action.Container) {
@@ -32,6 +32,10 @@ func NetworkOwners(
 		if container.Key() == ownerSlot && container.State == runtime.Running {
 			running = append(running, container)
 		}
+	}
+
+	if slices.ContainsFunc(running, func(c action.Container) bool { return !c.Stopping }) {
+		running = slices.DeleteFunc(running, func(c action.Container) bool { return c.Stopping })
 	}
 
 	slices.SortFunc(running, func(a, b action.Container) int { return cmp.Compare(a.Labels.Epoch, b.Labels.Epoch) })

@@ -1,6 +1,8 @@
 package reconcile
 
 import (
+	"slices"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/planted"
@@ -31,7 +33,32 @@ func (s *State) isBlockedByContainers(key record.SlotKey, attempt *record.Assign
 
 // mustExitFirst reports whether an old container and the attempt's task must not overlap.
 func (s *State) mustExitFirst(old *action.Container, attempt *record.Assignment) bool {
-	return s.Jobs.Get(attempt.Key.Job).Spec.StopFirst() || blocksReplacement(old, attempt)
+	spec := s.Jobs.Get(attempt.Key.Job).Spec
+	if spec.StopFirst() || blocksReplacement(old, attempt) {
+		return true
+	}
+
+	// An instance that serves is replaced without downtime. A task that has run beside the old instance may do so again.
+	if old.KeepsRunning() || !attempt.StartedAt.IsZero() {
+		return false
+	}
+
+	spec.Scratch = nil // disposable data can have lock files too
+	return s.StoppedWithJob[old.ID] || spec.Writes()
+}
+
+// wasWithdrawn reports whether the job has changed again while the attempt waited for an old instance to stop. Its version must not
+// touch the data, and would need a slow stop of its own.
+func (s *State) wasWithdrawn(attempt *record.Assignment, containers []action.Container) bool {
+	job := s.Jobs.Get(attempt.Key.Job)
+	mayStay := attempt.IsUpToDate(job) || attempt.IsLastGoodSpare(job) || job.Spec.Update.Paused || job.Lifecycle().AtMostOnce
+	if mayStay || attempt.State != api.Accepted {
+		return false
+	}
+
+	return slices.ContainsFunc(containers, func(old action.Container) bool {
+		return old.Stopping || s.exitedAfterStopRequest(&old) && old.FinishedAt.After(attempt.AcceptedAt)
+	})
 }
 
 // lacksCapacity reports whether the attempt has to wait for preempted tasks or finishing instances to exit.
@@ -61,10 +88,10 @@ func (s *State) awaitPreemption(key record.SlotKey, attempt *record.Assignment, 
 }
 
 // dataInUse reports whether a container may still be writing to the task's data. This happens when a job is recreated
-// or run again before its previous container has exited.
+// or run again before its previous container has exited. A job that asks for stop-first is assumed to have data elsewhere.
 func (s *State) dataInUse(key record.SlotKey) bool {
 	spec := &s.Jobs.Get(key.Job).Spec
-	usesData := spec.Writes() || len(spec.AnonymousVolumes()) > 0
+	usesData := spec.Writes() || len(spec.AnonymousVolumes()) > 0 || spec.Update.Order == api.StopFirst
 	if !usesData {
 		return false
 	}

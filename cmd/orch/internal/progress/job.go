@@ -209,7 +209,17 @@ func (j *Job) UntilGone(ctx context.Context, before Status) error {
 		if err != nil && api.CodeOf(err) != api.JobNotFound {
 			return false, err
 		}
-		s.Leaving = slices.DeleteFunc(left, func(t api.Task) bool { return !t.MayRun() || incarnation != 0 && t.Life > incarnation })
+
+		// The tasks of a new job hide the old ones, so their exit cannot be confirmed.
+		isNew := func(t api.Task) bool { return incarnation != 0 && t.Life > incarnation }
+		recreated := slices.ContainsFunc(left, isNew)
+		s.Leaving = slices.DeleteFunc(left, func(t api.Task) bool { return !t.MayRun() || isNew(t) })
+		if recreated && len(s.Leaving) == 0 {
+			j.clear()
+			j.Report().Warnf("%s was created again, and its old tasks may still be stopping. See: orch ps %[1]s", j.Name)
+			return true, nil
+		}
+
 		j.update(ctx, s)
 		return len(s.Leaving) == 0 || quiet.lasts(j.Now(), s.Leaving), nil
 	})
