@@ -292,10 +292,16 @@ func TestFewerCopiesKeepTheLaterWritesOfAnEarlierHome(t *testing.T) {
 func TestFailedHandoverPromotesNoCopy(t *testing.T) {
 	t.Run("move", func(t *testing.T) { failHandover(t, (*cluster).writeAndReplicate) })
 	t.Run("fallback", func(t *testing.T) { failHandover(t, (*cluster).setBackBehindReplicas) })
+
+	// The new volume sorts before or after the old one.
+	for _, name := range []string{"backups", "reports"} {
+		out := api.Volume{Type: "volume", Source: name, Target: "/out"}
+		t.Run("fallback with "+name, func(t *testing.T) { failHandover(t, (*cluster).setBackBehindReplicas, out) })
+	}
 }
 
-// failHandover moves the task to its copy, whose files prepare returns.
-func failHandover(t *testing.T, prepare func(*cluster) files) {
+// failHandover moves the task to its copy, whose files prepare returns. The job that interferes also has the extra mounts.
+func failHandover(t *testing.T, prepare func(*cluster) files, extra ...api.Volume) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
 		primary, holder := c.primary(), c.holders()[0]
 		want := prepare(c)
@@ -306,6 +312,7 @@ func failHandover(t *testing.T, prepare func(*cluster) files) {
 		reader := api.NewJob()
 		reader.Name, reader.Image, reader.Volumes = "backup", "backup", []api.Volume{c.mount()}
 		reader.Volumes[0].ReadOnly = true
+		reader.Volumes = append(reader.Volumes, extra...)
 		_, err := c.service().Submit(c.t.Context(), reader, api.WriteOptions{})
 		c.must(err)
 

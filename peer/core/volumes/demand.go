@@ -143,7 +143,7 @@ func (f *volumeFlow) removeReplicas(state *replication, engines []string) error 
 	m := f.m
 	var removals []*record.Volume
 	for _, engine := range engines {
-		mayHaveUniqueData := state.hasNewerData[engine] || state.snapshotTimes[engine].IsZero()
+		mayHaveUniqueData := slices.Contains(m.enginesWithNewerCopies(state.Volumes), engine) || state.snapshotTimes[engine].IsZero()
 		if mayHaveUniqueData {
 			// Unlike Remove, RemoveUnrequested saves the data in a separate volume.
 			removals = append(removals, m.forgetReplicas(state, engine, m.writer.RemoveUnrequested)...)

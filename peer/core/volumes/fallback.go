@@ -89,18 +89,27 @@ func explainNewerCopy(w *world.World, key record.SlotKey, newer api.NodeID) *rea
 	return reason.New(reason.PrimaryBehind, w.NameOf(newer), w.NameOf(w.Self), key)
 }
 
+// noteNewerCopy remembers whether an engine's copy of the volumes has data that this node never sent.
+func (m *Manager) noteNewerCopy(volumes []string, engine string, isNewer bool) {
+	for _, name := range volumes {
+		m.newerCopies[record.VolumeKey{Name: name, Engine: engine}] = isNewer
+	}
+}
+
+// enginesWithNewerCopies lists the engines that have such a copy of any of the volumes, in no particular order.
+func (m *Manager) enginesWithNewerCopies(volumes []string) (engines []string) {
+	for key, isNewer := range m.newerCopies {
+		if isNewer && slices.Contains(volumes, key.Name) && m.index.HasReplica(key.Name, key.Engine) {
+			engines = appendUnique(engines, key.Engine)
+		}
+	}
+	return engines
+}
+
 // nodesWithNewerCopies lists the nodes whose copies of a volume group have data that this node never sent, sorted.
 func (m *Manager) nodesWithNewerCopies(group record.VolumeGroup, now time.Time) (nodes []api.NodeID) {
-	state := m.replications[group.Volumes[0]]
-	if state == nil {
-		return nil
-	}
-
 	w := m.host.World(now)
-	for engine, isNewer := range state.hasNewerData {
-		if !isNewer || !m.index.HasReplica(group.Volumes[0], engine) {
-			continue
-		}
+	for _, engine := range m.enginesWithNewerCopies(group.Volumes) {
 		if node := w.NodeOfEngine(engine); node != nil {
 			nodes = append(nodes, node.ID)
 		}

@@ -85,9 +85,10 @@ type Manager struct {
 
 	unsentContainers map[record.PinKey]string // the slot's last container here, unless its anonymous volumes were handed over
 
-	replications          map[string]*replication // by the first volume of a group: the state of its replication
-	replicaCheckAt        time.Time               // when to check the copies again
-	snapshotTimePublished map[string]bool         // the first volumes of groups whose copies here have their snapshot time in the table
+	replications          map[string]*replication   // by the first volume of a group: the state of its replication
+	newerCopies           map[record.VolumeKey]bool // the copies with data that this node never sent; by volume, since groups change
+	replicaCheckAt        time.Time                 // when to check the copies again
+	snapshotTimePublished map[string]bool           // the first volumes of groups whose copies here have their snapshot time in the table
 
 	grantsIssued          map[string]issuedGrant                  // by volume: the lease that this node has granted as a voter
 	grantsReceived        map[string]map[api.NodeID]receivedGrant // by volume and voter: the grants that this node has as the primary
@@ -118,6 +119,7 @@ func New(cfg Config, host Host) *Manager {
 		migrations:            map[string]*migration{},
 		unsentContainers:      map[record.PinKey]string{},
 		replications:          map[string]*replication{},
+		newerCopies:           map[record.VolumeKey]bool{},
 		snapshotTimePublished: map[string]bool{},
 		grantsIssued:          map[string]issuedGrant{},
 		grantsReceived:        map[string]map[api.NodeID]receivedGrant{},

@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -43,7 +44,6 @@ type replication struct {
 	snapshotTimes map[string]time.Time // the time of the last snapshot that the copy has received
 	failures      map[string]string    // why the last update of the copy failed, or ""
 	refusedUntil  map[string]time.Time // the engine has refused a copy, and is not asked again until then
-	hasNewerData  map[string]bool      // the copy has data that this node never sent
 }
 
 // dueReplicaActions returns the due replication actions: updates from this node's primaries, and publishing the
@@ -90,6 +90,7 @@ func (m *Manager) dueReplications(w *world.World) (actions []action.Action) {
 			delete(m.replications, name)
 		}
 	}
+	maps.DeleteFunc(m.newerCopies, func(key record.VolumeKey, _ bool) bool { return !seen[key.Name] })
 	return actions
 }
 
@@ -170,7 +171,6 @@ func (m *Manager) ensureReplication(group record.VolumeGroup, now time.Time) *re
 		snapshotTimes: map[string]time.Time{},
 		failures:      map[string]string{},
 		refusedUntil:  map[string]time.Time{},
-		hasNewerData:  map[string]bool{},
 	}
 	m.replications[group.Volumes[0]] = state
 	return state

@@ -138,7 +138,7 @@ func (f *volumeFlow) storeReplicas(state *replication, records []*record.Volume)
 // resulting records for the caller to store.
 func (m *Manager) forgetReplicas(state *replication, engine string, remove func(*record.Volume) *record.Volume) (recs []*record.Volume) {
 	delete(state.snapshotTimes, engine)
-	delete(state.hasNewerData, engine)
+	m.noteNewerCopy(state.Volumes, engine, false)
 	delete(state.failures, engine)
 	for _, name := range state.Volumes {
 		volume := m.index.Volume(record.VolumeKey{Name: name, Engine: engine})
@@ -215,10 +215,8 @@ func (f *volumeFlow) applyUpdateResult(state *replication, update *effect.Update
 	}
 
 	// Only a successful update proves that the copy no longer has newer data.
-	if slices.Contains(update.Newer, node) {
-		state.hasNewerData[engine] = true
-	} else if succeeded {
-		state.hasNewerData[engine] = false
+	if isNewer := slices.Contains(update.Newer, node); isNewer || succeeded {
+		f.m.noteNewerCopy(state.Volumes, engine, isNewer)
 	}
 
 	if slices.Contains(update.Refused, node) {
