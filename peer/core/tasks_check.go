@@ -140,9 +140,10 @@ func (f *taskFlow) checkDoubts(job *record.Job, attempt *record.Assignment) erro
 
 	// No effect may come between this step and the pass, or two new services could both miss the other.
 	if isFirstStart && attempt.YieldsToWriters() {
-		found.add(f.describeRival(&job.Spec))
+		found.add(f.describeRival(&job.Spec, found))
 	}
-	if overridden := f.takeOverride(record.OverrideData); found.why != nil && !overridden {
+	overridden := f.takeOverride(record.OverrideData)
+	if found.why != nil && !overridden {
 		f.reportDoubt(found)
 		return errMustWait
 	}
@@ -226,7 +227,7 @@ func (f *taskFlow) findOtherData(spec *api.Job, attempt *record.Assignment, foun
 }
 
 // describeRival names a service of which the task would be a second instance, or returns nil.
-func (f *taskFlow) describeRival(spec *api.Job) *reason.Reason {
+func (f *taskFlow) describeRival(spec *api.Job, found doubt) *reason.Reason {
 	t := f.tasks
 	if t.faults.Bug == planted.IgnoresRivals {
 		return nil
@@ -234,7 +235,11 @@ func (f *taskFlow) describeRival(spec *api.Job) *reason.Reason {
 
 	for _, sharer := range t.sharersOf(spec, f.start.Key, f.Now) {
 		if sharer.IsRival() && !slices.Contains(t.mounts.memory().Pairs, sharer.Pair(spec.Name)) {
-			return reason.New(reason.SecondInstance, sharer.Job, sharer.Data)
+			why := reason.New(reason.SecondInstance, sharer.Job, sharer.Data)
+			if found.node != "" {
+				return why // the task probably has its own data, and is no replacement
+			}
+			return reason.New(reason.ReplaceRival, why, sharer.Job)
 		}
 	}
 	return nil

@@ -102,6 +102,35 @@ func TestStartCheckSecondDatabase(t *testing.T) {
 	})
 }
 
+func TestStartCheckFollowsUpdates(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.Nodes[0].Engine.Mount("/mnt/disk", true)
+		r.must("run --name files -v /mnt/disk:/d" + onFirstNode + "web")
+		r.reboot(unplugDisk)
+		r.must("run --name first -v app:/d pg")
+		r.must("run -d --name second -v app:/d pg")
+		r.must("run -d --name third -v /mnt/disk/sub:/d" + onFirstNode + "pg")
+
+		for _, job := range []string{"files", "second", "third"} {
+			r.run("update "+job+" -e A=1").Want(t, exit.Waiting, "Pending tasks will start")
+			r.run("restart "+job).Want(t, exit.Waiting, "Pending tasks will start")
+			r.wantWait(job)
+			r.must("update " + job + " -v " + job + ":/d")
+		}
+	})
+}
+
+func TestStartCheckNamesTheWaitThatBlocksAMove(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.must("volume create app --node n0")
+		r.must("run --name first -v app:/d pg")
+		r.must("run -d --name second -v app:/d pg")
+		r.run("move first.0 n1").Want(t, exit.Waiting, "orch stop second")
+		r.must("stop second")
+		r.awaitTask("first", 1)
+	})
+}
+
 func TestStartCheckAllowsSharedLogsAndBackups(t *testing.T) {
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.must("run --name a -v logs:/var/log/web web")
@@ -295,6 +324,11 @@ func TestStartCheckDirectoryOfAnotherProject(t *testing.T) {
 		r.wantWait("staging", dir+" on n0 has the data of prod", "has other files")
 		deploy("prod")
 		r.awaitTask("prod", 0)
+
+		// The advice leads to the other node's files, and leaves production alone.
+		r.wantWait("staging", "--without-data", "corrupt it. To start on this data anyway")
+		r.must("update staging --without-data --constraint node.hostname==n1 -v " + dir + ":/d")
+		r.awaitTask("staging", 1)
 	})
 }
 

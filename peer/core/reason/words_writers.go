@@ -22,13 +22,14 @@ const (
 
 	SharedData     Code = "job %s can also write to %s"
 	SameProgram    Code = "job %s runs the same image and command on %s; this is safe only if the program can share its files"
-	SecondInstance Code = "job %s runs the same image and command on %s, and two instances of a database would corrupt it. " +
-		"To replace that job, run: orch stop %[1]s"
+	SecondInstance Code = "job %s runs the same image and command on %s, and two instances of a database would corrupt it"
+	ReplaceRival   Code = "%s. To replace that job, run: orch stop %s"
+	SharerWaits    Code = "%s shares the data, and is waiting to start. To move without it, run: orch stop %s"
 
 	VolumeOfOthers Code = "volume %s on %s has the data of %s, and volume %[1]s on %[4]s has other data. " +
 		"To use the data on %[4]s, copy it to a volume with another name, and mount that"
 	DirectoryOfOthers Code = "directory %s on %s has the data of %s, and %[1]s on %[4]s has other files. " +
-		"To use the files on %[4]s, deploy there from another path, or without x-orch-copies"
+		"To use the files on %[4]s, deploy there from another path, or remove x-orch-copies and deploy there with --without-data"
 	DataAppeared Code = "volume %s on %s was filled outside orch after the last start on %s. " +
 		"To use the data on %[2]s, run: orch move %[4]s %[2]s --without-data"
 	VolumeReverted   Code = "volume %s on %s is older than the data that was moved there, as after a restore of the host"

@@ -113,11 +113,20 @@ func (m *Manager) checkMigration(move action.Migrate, now time.Time) error {
 		return why.Err()
 	}
 
-	// This node cannot stop a container that orch did not start.
+	// This node cannot stop a container that orch did not start, and a move must not end a wait for a user's choice.
+	anyRuns := slices.ContainsFunc(move.Slots, func(key record.SlotKey) bool {
+		task := w.AssignmentOf(key)
+		return task != nil && task.State == api.Running
+	})
 	for _, key := range move.Slots {
-		if task := w.AssignmentOf(key); task != nil && task.AwaitsWriter() {
-			return reason.FromText(task.Reason).Err()
+		task := w.AssignmentOf(key)
+		if task == nil || !task.AwaitsWriter() {
+			continue
 		}
+		if anyRuns && task.AwaitsOverride() {
+			return reason.New(reason.SharerWaits, key, key.Job).Err() // its own reason may advise stopping the running task
+		}
+		return reason.FromText(task.Reason).Err()
 	}
 
 	// This node cannot stop the tasks of another node that shares its engine.
@@ -186,6 +195,7 @@ func (f *volumeFlow) migrateTo(move action.Migrate, state *migration, target api
 	err := f.sendNamed(send)
 	if send.Newer {
 		// The target's copy is newer than this primary. Use that copy instead of overwriting it, whatever err is.
+		m.noteNewerCopy(move.Volumes, m.host.World(f.Now).Node(target).Engine(), true)
 		cause := explainNewerCopy(m.host.World(f.Now), m.index.RepresentativeSlot(move.VolumeGroup), target)
 		return f.moveUsingCopy(move, state, cause, []api.NodeID{target}, nil)
 	}
