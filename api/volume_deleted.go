@@ -59,6 +59,8 @@ type VolumeDeletion struct {
 	Reason  string          `json:"reason,omitempty"` // why the outcome is "final" or "unknown"
 	// Leftover is true for the data that a move has left behind. It does not keep a deleted primary from being restored under its name.
 	Leftover bool `json:"leftover,omitempty"`
+	// Copy is true for a copy. It follows a deleted primary that is restored under its name.
+	Copy bool `json:"copy,omitempty"`
 	// KeepsSnapshots is true for a copy whose snapshots can be saved before a move turns it into the primary.
 	KeepsSnapshots bool `json:"keeps_snapshots,omitempty"`
 }

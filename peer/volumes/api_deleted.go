@@ -99,6 +99,7 @@ func completePlan(plan api.VolumeDeletion, err error, entry api.VolumeCopy) api.
 
 	plan.Name = trash.Name(entry.Name, entry.Engine, entry.CreatedAt)
 	plan.Engine = entry.Engine
+	plan.Copy = entry.Copy
 	return plan
 }
 
@@ -204,12 +205,32 @@ func (m *Manager) findDeleted(ctx context.Context, name, node string) (api.Delet
 		return api.DeletedVolume{}, api.Errorf(api.VolumeInUse, "node %s has not deleted volume %s yet", volume.NodeName, volume.Key.Name).
 			WithHint("try again when no container uses it; to check, run on that node: docker ps -a --filter volume=%s", volume.Key.Name)
 	}
+	if saved := setAsideInstead(w, name); len(saved) > 0 {
+		return api.DeletedVolume{}, api.Errorf(api.VolumeNotFound, "%s was not deleted, but set aside", name).
+			WithHint("to use the data, mount the volume that has it: %s (see: orch volume ls)", strings.Join(saved, " or "))
+	}
 	if len(all.Unreachable) > 0 {
 		return api.DeletedVolume{}, api.Errorf(api.NodeUnreachable, "no reachable node has the deleted volume %s", name).
 			WithHint("try again when these nodes are back: %s", strings.Join(all.Unreachable, ", "))
 	}
 	return api.DeletedVolume{}, api.Errorf(api.VolumeNotFound, "deleted volume %s not found: it may have been restored or purged", name).
 		WithHint("to list deleted volumes, run: orch volume ls --deleted")
+}
+
+// setAsideInstead lists the volumes that may have the data of a predicted deletion, if its node has set that data aside instead.
+func setAsideInstead(w *world.World, name string) (saved []string) {
+	for key, volume := range w.Index.VolumeRecords {
+		if !volume.Exists() || volume.Aside == nil {
+			continue
+		}
+
+		origin := w.Index.Volume(record.VolumeKey{Name: volume.Aside.Volume, Engine: key.Engine})
+		if origin != nil && origin.RemovalUnrequested && deletedName(origin) == name {
+			saved = append(saved, key.Name)
+		}
+	}
+	slices.Sort(saved)
+	return saved
 }
 
 // PurgeVolume implements [api.DeletedVolumeKeeper].
@@ -251,7 +272,7 @@ func (m *Manager) restoreDeleted(ctx context.Context, creation api.VolumeCreatio
 	}
 
 	key := record.VolumeKey{Name: creation.Name, Engine: m.state.View().Node(deleted.Node).Engine()}
-	if creation.Name != deleted.Volume || !volumes.HasOnlyLeftovers(m.state.View().Index, key) {
+	if creation.Name != deleted.Volume || !volumes.CanUndelete(m.state.View().Index, key, deleted.Kind) {
 		err = m.checkNameUnused(ctx, creation.Name)
 	}
 	if api.CodeOf(err) == api.VolumeDiffers {

@@ -140,9 +140,9 @@ func (m *Manager) serveRestoreDeleted(ctx context.Context, req rpc.RestoreDelete
 // project.
 func (m *Manager) recordRestored(ctx context.Context, entry trash.Entry, volume api.Volume) error {
 	w := m.state.View()
-	if volumes.HasOnlyLeftovers(w.Index, record.VolumeKey{Name: volume.Source, Engine: w.Engine}) {
+	if volumes.CanUndelete(w.Index, record.VolumeKey{Name: volume.Source, Engine: w.Engine}, entry.Kind) {
 		_, err := m.state.WriteRecords(ctx, "volume "+volume.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-			return c.Volumes.RecordUndeleted(volume, entry.Incarnation, now)
+			return c.Volumes.RecordUndeleted(volume, entry.Kind, entry.Incarnation, now)
 		})
 		return err
 	}

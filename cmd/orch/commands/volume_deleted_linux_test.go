@@ -301,3 +301,60 @@ func TestMoveWarnsIfTheSnapshotsDoNotFit(t *testing.T) {
 		r.wantDeleted(0)
 	})
 }
+
+func TestDeletedPrimaryReturnsToItsCopies(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.runWithCopy()
+		r.must("rm db")
+		r.write(0, "app", "last")
+		deletion := r.must("volume rm app --node n0", "--as app\n")
+		r.run("run --name db -v app:/data --copies 1 --copy-every 10s --failover-after 1m db:1").
+			Want(t, exit.Waiting, "only copies", "orch volume ls --deleted")
+
+		r.wantRestored(deletion, "last")
+		r.wantRunsWith(0, "last")
+		r.wantCopies("app", "n1")
+		if got := r.volumes(); len(got) != 2 {
+			t.Errorf("got %+v, want nothing set aside", got)
+		}
+
+		r.Crash(r.Nodes[0])
+		r.wantRunsWith(1, "last")
+	})
+}
+
+func TestDeletedCopyThatWasSetAsideIsNamed(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.runWithCopy()
+
+		// The restarted primary cannot update the copy, so it does not know what the copy has.
+		r.writeStray(1)
+		r.Restart(r.Nodes[0])
+		r.Pass(20 * time.Second)
+		deletion := r.must("update db --copies 0", "orch volume restore")
+		r.Pass(30 * time.Second)
+
+		refusal := r.run(restoreLine.FindStringSubmatch(deletion.Err)[2]).Want(t, exit.NotFound, "set aside")
+		for _, volume := range r.volumes() {
+			if volume.SetAside && r.read(1, volume.Name) == "first" && strings.Contains(refusal.Err, volume.Name) {
+				return
+			}
+		}
+		t.Errorf("got %q, want the volume with the copy's file among %+v", refusal.Err, r.volumes())
+	})
+}
+
+func TestDeletedDataThatOutlastsAPurgeIsNamed(t *testing.T) {
+	withVolumes(t, func(_ *testing.T, r *volumeRig) {
+		r.runWithCopy()
+		r.write(0, "app", "second")
+		r.must("move db.0 n1", "if any")
+		r.must("rm db")
+
+		purgeSnapshots := "volume rm --purge " + r.wantDeleted(1)[0]
+		r.must("volume rm --purge app --dry-run", purgeSnapshots)
+		r.must("volume rm --purge app", purgeSnapshots)
+		r.must(purgeSnapshots)
+		r.wantDeleted(0)
+	})
+}

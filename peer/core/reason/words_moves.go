@@ -121,7 +121,7 @@ const (
 	LeavesOldVolume     Code = "the old volume %s stays on node %s"
 	LeavesOldDirectory  Code = "%s on node %s will be outdated or empty, so move any backup script that reads it"
 	LeavesReader        Code = "job %s also mounts %s on node %s and does not move, so it will not see new data"
-	SavesSnapshots      Code = "keeps the earlier snapshots of volume %s that only node %s has (see: orch volume ls --deleted)"
+	SavesSnapshots      Code = "keeps the earlier snapshots of volume %s that only node %s has, if any (see: orch volume ls --deleted)"
 	DeletesSnapshots    Code = "deletes the snapshots of volume %s on node %s (other copies keep theirs)"
 	DeletesAllSnapshots Code = "deletes all snapshots of volume %s, because its only copy, on node %s, becomes the primary"
 )

@@ -47,7 +47,7 @@ const (
 		"and is not updated until its node is upgraded and can set the data aside"
 	OldPrimaryMayWrite Code = "starts on %s once node %s has been unreachable for %s, because a disconnected node may still be writing"
 	OldPrimaryStops    Code = "starts on %s once node %s has stopped writing to the volume"
-	OnlyReplicas       Code = "only copies of volume %s are left"
+	OnlyReplicas       Code = "only copies of volume %s are left (to find a removed primary, see: orch volume ls --deleted)"
 	UseReplicaOfTime   Code = "%s has a copy of volume %s from %s; to start from this copy, run: orch move %s %[1]s"
 	UseReplica         Code = "%s has a copy of volume %s; to start from this copy, run: orch move %s %[1]s"
 	ReplicaDamaged     Code = "%s has a damaged copy of volume %s; to start with the remaining data, run: orch move %s %[1]s"

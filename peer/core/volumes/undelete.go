@@ -11,25 +11,27 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// This file lets a deleted primary return under its own name while other nodes have the leftovers of its moves.
+// This file lets a deleted primary return under its own name while other nodes have its copies, or the leftovers of its moves.
 
 // IsLeftover reports whether a volume is what a move has left behind, and is not about to become a copy.
 func IsLeftover(volume *record.Volume) bool {
 	return volume.IsOriginal() && volume.TasksMovedAway() && !volume.AwaitsDemotion
 }
 
-// HasOnlyLeftovers reports whether the name of a key is taken only by leftovers on other engines, which no task mounts.
-func HasOnlyLeftovers(idx *index.Index, key record.VolumeKey) bool {
+// CanUndelete reports whether the name of a key is taken, but only by volumes on other engines that yield to deleted data of the given
+// kind. Leftovers that no task mounts always yield. Copies yield only to a primary.
+func CanUndelete(idx *index.Index, key record.VolumeKey, kind string) bool {
 	records := idx.Volumes[key.Name]
 	return len(records) > 0 && !slices.ContainsFunc(records, func(volume *record.Volume) bool {
-		return volume.Key == key || !IsLeftover(volume) || idx.IsMountedByOthers(record.SlotKey{}, volume.Key)
+		yields := IsLeftover(volume) || volume.IsReplica() && kind == api.DeletedKindVolume
+		return volume.Key == key || !yields || idx.IsMountedByOthers(record.SlotKey{}, volume.Key)
 	})
 }
 
-// RecordUndeleted returns the record that makes a restored volume of this node the primary again, ahead of its leftovers.
-func (m *Manager) RecordUndeleted(volume api.Volume, incarnation int64, now time.Time) ([]gossip.Record, error) {
+// RecordUndeleted returns the record that makes a restored volume of this node the primary again, ahead of its copies and leftovers.
+func (m *Manager) RecordUndeleted(volume api.Volume, kind string, incarnation int64, now time.Time) ([]gossip.Record, error) {
 	key := record.VolumeKey{Name: volume.Source, Engine: m.engine}
-	if !HasOnlyLeftovers(m.index, key) {
+	if !CanUndelete(m.index, key, kind) {
 		return nil, api.Errorf(api.VolumeDiffers, "volume %s has changed on another node during the restore", key.Name)
 	}
 

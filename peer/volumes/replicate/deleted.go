@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
@@ -135,7 +136,26 @@ func (v doomedVolume) moveTo(entry *trash.Entry) error {
 	if !v.losesData() {
 		return nil
 	}
-	return erase.Dir(erase.UserRequested, v.files.Dir, func() error { return dirsync.RenameDir(v.files.Dir, entry.Path(trash.Data)) })
+	return erase.Dir(erase.UserRequested, v.files.Dir, func() error { return renameWithTimeline(v.files.Dir, entry.Path(trash.Data)) })
+}
+
+// renameWithTimeline renames a data directory, and takes along the proof that it descends from the snapshots of its copies. The proof is
+// optional: without it, the copies set their files aside before they follow the restored volume.
+func renameWithTimeline(from, to string) error {
+	var timeline ancestry.Timeline
+	if source, err := paths.Open(from); err == nil {
+		timeline, _ = ancestry.LoadTimeline(source)
+		_ = source.Close()
+	}
+	if err := dirsync.RenameDir(from, to); err != nil || len(timeline) == 0 {
+		return err
+	}
+
+	if target, err := paths.Open(to); err == nil {
+		_ = ancestry.SaveTimeline(target, timeline)
+		_ = target.Close()
+	}
+	return nil
 }
 
 // DeleteAnonymous deletes the anonymous volume of a task at a user's request, and keeps its data in the given entry if it can.
@@ -199,6 +219,9 @@ func (rep *Replicator) RestoreDeleted(ctx context.Context, entry trash.Entry, at
 		return volumeInUseError(entry.RestoringAs, files)
 	}
 	if entry.Has(trash.Data) {
+		if entry.RestoringAs == entry.Volume {
+			return renameWithTimeline(entry.Path(trash.Data), files.Dir)
+		}
 		return dirsync.RenameDir(entry.Path(trash.Data), files.Dir)
 	}
 

@@ -46,6 +46,10 @@ func RemoveVolumes(
 	ctx context.Context, session console.Session, names []string, scope VolumeScope, out *output.Collector[api.VolumeCopy],
 ) error {
 	return session.Connect(ctx, func(ctx context.Context, c console.Client) error {
+		if scope.Purge {
+			defer preview.WarnOfUnpurged(ctx, session.Env.Report(), c, names)
+		}
+
 		write := func(ctx context.Context, name string) ([]api.VolumeCopy, error) {
 			return removeVolume(ctx, session.Env.Report(), c, name, scope)
 		}

@@ -85,8 +85,10 @@ func (d Deletion) Preview(report output.Reporter, entries []api.VolumeCopy) {
 
 // Report prints how to restore each of the removed entries, or why that is not possible.
 func (d Deletion) Report(report output.Reporter, removed []api.VolumeCopy) {
+	removesPrimary := slices.ContainsFunc(removed, func(entry api.VolumeCopy) bool { return !entry.Copy && !d.planFor(entry).Leftover })
 	isNameTaken := slices.ContainsFunc(d.plans, func(plan api.VolumeDeletion) bool {
-		return !plan.Leftover && !slices.ContainsFunc(removed, func(entry api.VolumeCopy) bool { return entry.Engine == plan.Engine })
+		yields := plan.Leftover || plan.Copy && removesPrimary
+		return !yields && !slices.ContainsFunc(removed, func(entry api.VolumeCopy) bool { return entry.Engine == plan.Engine })
 	})
 
 	// Only one entry gets the volume's name back, and only if that is free. So all printed commands work, in any order.
@@ -169,6 +171,23 @@ func DeletedVolumes(ctx context.Context, report output.Reporter, c console.Clien
 		report.Warnf("the deleted volumes of unreachable nodes are unknown: %s", strings.Join(all.Unreachable, ", "))
 	}
 	return all.Volumes, ExplainOlderNode(err)
+}
+
+// WarnOfUnpurged prints the deleted data that a purge of the named volumes leaves: earlier deletions, and snapshots saved before a move.
+func WarnOfUnpurged(ctx context.Context, report output.Reporter, c console.Client, names []string) {
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+
+	all, err := DeletedVolumes(ctx, report, c)
+	if err != nil && api.CodeOf(err) != api.NotSupported {
+		report.Warnf("it is unknown whether earlier data is still kept: %v. To check: orch volume ls --deleted", err)
+	}
+	for _, deleted := range all {
+		if slices.Contains(names, deleted.Volume) && !slices.Contains(names, deleted.Name) {
+			report.Warnf("node %s still keeps earlier data of volume %s. To delete it permanently: orch volume rm --purge %s",
+				deleted.NodeName, deleted.Volume, deleted.Name)
+		}
+	}
 }
 
 // FindDeleted looks up one deleted volume.

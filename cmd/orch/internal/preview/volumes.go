@@ -80,6 +80,10 @@ func RemoveVolumes(ctx context.Context, report output.Reporter, c console.Client
 		return err
 	}
 
+	if purge {
+		defer WarnOfUnpurged(ctx, report, c, names)
+	}
+
 	for _, name := range names {
 		if purge && api.IsDeletedVolumeName(name) {
 			deleted, err := FindDeleted(ctx, report, c, name)
