@@ -133,6 +133,9 @@ func TestStartCheckNamesTheWaitThatBlocksAMove(t *testing.T) {
 
 func TestStartCheckAllowsSharedLogsAndBackups(t *testing.T) {
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.Play(func(spec runtime.Spec) fake.Behaviour {
+			return fake.Behaviour{Ends: spec.Image == "tar", RunFor: time.Second}
+		})
 		r.must("run --name a -v logs:/var/log/web web")
 		r.must("run --name b -v logs:/var/log/web web", "job a can also write to logs")
 		if got := r.must("run --name dump --type batch -v logs:/d tar").Err; strings.Contains(got, "can also write") {

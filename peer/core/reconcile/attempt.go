@@ -105,7 +105,7 @@ func (s *State) startIfReady(
 	if s.isBlockedByContainers(key, attempt, containers) {
 		return nil // an old container may still be writing to the same data
 	}
-	if container == nil && s.wasWithdrawn(attempt, containers) {
+	if s.wasWithdrawn(attempt, containers) {
 		return []action.Action{abandonAttempt(key, attempt, containers, "the job changed again before the task started")}
 	}
 	if !s.mayStartWriting(key) {
@@ -115,19 +115,12 @@ func (s *State) startIfReady(
 		return s.awaitNetwork(key, attempt, containers)
 	}
 
-	// An update replaces only tasks that have started. A wait for data may never end, and the update may be its remedy.
-	job := s.Jobs.Get(key.Job)
-	isUpdateDue := !attempt.IsUpToDate(job) && !attempt.IsLastGoodSpare(job) && !job.Spec.Update.Paused && !job.Lifecycle().AtMostOnce
-	if isUpdateDue && (attempt.AwaitsWriter() || attempt.AwaitsDisk()) {
-		return []action.Action{abandonAttempt(key, attempt, containers, reason.New(reason.JobChanged).String())}
-	}
-
 	// On the bare mount point, the task would start with empty data.
 	if mountPoint := s.missingMountPoint(key); mountPoint != "" {
 		return s.awaitDisk(key, attempt, mountPoint)
 	}
 
-	if job.SpecWithHash(attempt.Hash) == nil {
+	if s.Jobs.Get(key.Job).SpecWithHash(attempt.Hash) == nil {
 		const why = "the job has changed, and this node no longer has the task's original specification"
 		return []action.Action{abandonAttempt(key, attempt, containers, why)}
 	}

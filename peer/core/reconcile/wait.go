@@ -47,12 +47,20 @@ func (s *State) mustExitFirst(old *action.Container, attempt *record.Assignment)
 	return s.StoppedWithJob[old.ID] || spec.Writes()
 }
 
-// wasWithdrawn reports whether the job has changed again while the attempt waited for an old instance to stop. Its version must not
-// touch the data, and would need a slow stop of its own.
+// wasWithdrawn reports whether the job has changed again while the attempt waited for its data, or for an old instance to stop. Its
+// version must not touch the data, and would need a slow stop of its own.
 func (s *State) wasWithdrawn(attempt *record.Assignment, containers []action.Container) bool {
 	job := s.Jobs.Get(attempt.Key.Job)
 	mayStay := attempt.IsUpToDate(job) || attempt.IsLastGoodSpare(job) || job.Spec.Update.Paused || job.Lifecycle().AtMostOnce
-	if mayStay || attempt.State != api.Accepted {
+	if mayStay {
+		return false
+	}
+
+	// A wait for data may never end, and the update may be its remedy.
+	if attempt.AwaitsWriter() || attempt.AwaitsDisk() {
+		return true
+	}
+	if attempt.State != api.Accepted || action.ContainerOf(attempt, containers) != nil {
 		return false
 	}
 
