@@ -19,8 +19,13 @@ const stallTime = 20 * time.Second
 // failStalledRepair fails the attempt that a flow is starting, if it is a stalled repair that another node could take.
 func (t *Tasks) failStalledRepair(f *taskFlow, now time.Time) {
 	// The flow has no deadline while it waits for its turn or runs hooks.
-	progressAt := f.Deadline.Add(-f.Timeout)
-	if f.Deadline.IsZero() || now.Sub(progressAt) < stallTime || t.faults.Bug == planted.HoldsStalledRepair {
+	stalledFor := now.Sub(f.Deadline.Add(-f.Timeout))
+	if f.Deadline.IsZero() || stalledFor < stallTime || t.faults.Bug == planted.HoldsStalledRepair {
+		return
+	}
+
+	// A start that is only slow must not lose minutes because another node becomes free late.
+	if stalledFor > 2*stallTime {
 		return
 	}
 

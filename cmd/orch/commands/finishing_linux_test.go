@@ -18,7 +18,9 @@ import (
 func withSlowStop(t *testing.T, bug planted.Bug, flags string, test func(*operator)) {
 	onSmallNodes(t, 1, func(_ *testing.T, o *operator) {
 		o.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = bug })
-		o.Play(func(s runtime.Spec) fake.Behaviour { return fake.Behaviour{StopTakes: 8 * time.Minute, Network: s.Labels.Task().String()} })
+		o.Play(func(s runtime.Spec) fake.Behaviour {
+			return fake.Behaviour{StopTakes: 8 * time.Minute, Network: s.Labels.Task().String()}
+		})
 		o.orch("run --name worker --stop-timeout 10m --update-monitor 1s --reserve-cpu .1 "+flags+" v1", exit.Done)
 		test(o)
 	})
@@ -136,8 +138,21 @@ func TestShortenAStop(t *testing.T) {
 	}
 }
 
-func TestSidecarBesideAStop(t *testing.T) {
+func TestWorkerKeepsItsSidecarDuringAStop(t *testing.T) {
 	withSlowStop(t, 0, "", func(o *operator) {
+		o.orch("run --name proxy --network container:worker --stop-timeout 1s v1", exit.Done)
+		o.Pass(time.Second)
+		began := o.Now()
+		o.orch("update worker --image v2", exit.Done)
+		o.Pass(7 * time.Minute)
+		o.WantStarts(began, 1, "the sidecar stays with the old task")
+		o.Pass(2 * time.Minute)
+		o.WantStarts(began, 2, "the sidecar joins the new task")
+	})
+}
+
+func TestSidecarBesideAStop(t *testing.T) {
+	withSlowStop(t, 0, "--ingress 18080:80", func(o *operator) {
 		o.orch("run --name proxy --network container:worker --stop-timeout 1s v1", exit.Done)
 		o.Pass(time.Second)
 		began := o.Now()

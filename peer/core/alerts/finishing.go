@@ -26,7 +26,7 @@ type FinishingInstance struct {
 // The encoding of a [FinishingInstance]. All fields are in the subject, because a change of a detail is sent late.
 const (
 	kindFinishing    api.AlertKind = "finishing"
-	finishingSubject               = "%s %d %d %d %t"
+	finishingSubject string        = "%s %d %d %d %t"
 )
 
 func (f FinishingInstance) encode() Encoded {

@@ -17,7 +17,7 @@ import (
 // the same node. This file ensures that the sidecar runs in the owner's current namespace.
 
 // NetworkOwners finds the task whose network namespace a sidecar joins, given the sidecar's spec and slot number. It
-// returns that task's slot and its running containers, oldest first. Those that are stopping count only if there is no other.
+// returns that task's slot and its running containers, oldest first.
 func NetworkOwners(
 	spec *api.Job, sidecarSlot int, jobs index.Map[*record.Job], containers []action.Container,
 ) (record.SlotKey, []action.Container) {
@@ -34,7 +34,9 @@ func NetworkOwners(
 		}
 	}
 
-	if slices.ContainsFunc(running, func(c action.Container) bool { return !c.Stopping }) {
+	// A server's clients reach only the new instance, so that needs the sidecar first. A worker keeps it to finish its work.
+	isServer := len(ownerJob.Spec.Ports) > 0 || len(ownerJob.Spec.Domains) > 0
+	if isServer && slices.ContainsFunc(running, func(c action.Container) bool { return !c.Stopping }) {
 		running = slices.DeleteFunc(running, func(c action.Container) bool { return c.Stopping })
 	}
 

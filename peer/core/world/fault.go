@@ -103,7 +103,19 @@ func (w *World) MayGiveUpRepair(job *record.Job, task *record.Assignment) bool {
 	}
 
 	for id, node := range w.Nodes {
-		if id != task.Owner() && node.IsSound() && w.MayTake(node, job, task.Key) {
+		if id == task.Owner() || !node.IsSound() || !w.MayTake(node, job, task.Key) {
+			continue
+		}
+
+		tasksOf := func(other *record.Job) (count int) {
+			for _, placed := range w.Index.Slots.Get(other.Spec.Name) {
+				if placed.Owner() == id && !placed.State.Final() {
+					count++
+				}
+			}
+			return count
+		}
+		if w.ConflictOn(id, NewTask{Job: job}, tasksOf) == NoConflict {
 			return true
 		}
 	}
