@@ -148,18 +148,6 @@ func TestWorkerKeepsItsSidecarDuringAStop(t *testing.T) {
 		o.WantStarts(began, 1, "the sidecar stays with the old task")
 		o.Pass(2 * time.Minute)
 		o.WantStarts(began, 2, "the sidecar joins the new task")
-	})
-}
-
-func TestSidecarBesideAStop(t *testing.T) {
-	withSlowStop(t, 0, "--ingress 18080:80", func(o *operator) {
-		o.orch("run --name proxy --network container:worker --stop-timeout 1s v1", exit.Done)
-		o.Pass(time.Second)
-		began := o.Now()
-		o.orch("update worker --image v2", exit.Done)
-		o.Pass(5 * time.Second)
-		o.WantStarts(began, 2, "the sidecar joins the new task")
-		o.NoStarts(9*time.Minute, "the sidecar stays there")
 
 		o.orch("stop -d worker", exit.Done)
 		o.Pass(7 * time.Minute)

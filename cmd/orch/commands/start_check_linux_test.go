@@ -126,6 +126,11 @@ func TestStartCheckNamesTheWaitThatBlocksAMove(t *testing.T) {
 		r.must("run --name first -v app:/d pg")
 		r.must("run -d --name second -v app:/d pg")
 		r.run("move first.0 n1").Want(t, exit.Waiting, "orch stop second")
+		r.Pass(5 * time.Second)
+		if got := r.must("ps --no-trunc second").Out; strings.Contains(got, "to cancel the move") {
+			t.Errorf("got\n%swant no hint that would start the second instance", got)
+		}
+
 		r.must("stop second")
 		r.awaitTask("first", 1)
 	})

@@ -240,6 +240,11 @@ func whyNotMigrated(w *world.World, job *record.Job, assignment *record.Assignme
 	if !w.Node(source).Up() {
 		return nil // an old error must not hide why the task is lost
 	}
+
+	// For a waiting task, the command that cancels a move would override the wait.
+	if assignment.AwaitsOverride() || assignment.AwaitsDisk() {
+		return reason.New(reason.CannotMove, assignment.MigrationError)
+	}
 	return reason.New(reason.NotMigratedYet, w.NameOf(target), assignment.MigrationError, assignment.Key, w.NameOf(source))
 }
 
