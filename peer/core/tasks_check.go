@@ -132,10 +132,11 @@ func (f *taskFlow) checkDoubts(job *record.Job, attempt *record.Assignment) erro
 
 	passed := pass{epoch: start.Epoch}
 	if isFirstStart {
-		var err error
-		if passed.absent, err = f.findOtherData(&job.Spec, attempt, &found); err != nil {
+		absent, err := f.findOtherData(&job.Spec, attempt, &found)
+		if err != nil {
 			return errMustWait
 		}
+		passed.absent = absent
 	}
 
 	// No effect may come between this step and the pass, or two new services could both miss the other.
