@@ -79,6 +79,8 @@ func (b *Bin) FitsDuplicate(ctx context.Context, dir string) bool {
 
 // Run erases entries when they are due, until ctx is done. It does not wake up while the bin is empty.
 func (b *Bin) Run(ctx context.Context) {
+	defer b.saveAges()
+
 	savedAt := time.Now()
 	for ctx.Err() == nil {
 		var next <-chan time.Time
@@ -91,15 +93,20 @@ func (b *Bin) Run(ctx context.Context) {
 		case <-next:
 		}
 
-		if ctx.Err() != nil || time.Since(savedAt) >= saveEvery {
+		if time.Since(savedAt) >= saveEvery {
 			savedAt = time.Now()
-			for _, entry := range b.all() {
-				b.logFailure(entry, b.Use(entry.Name, b.Save))
-			}
+			b.saveAges()
 		}
 		if ctx.Err() == nil {
 			b.sweep(ctx)
 		}
+	}
+}
+
+// saveAges stores how long agents have run since each deletion.
+func (b *Bin) saveAges() {
+	for _, entry := range b.all() {
+		b.logFailure(entry, b.Use(entry.Name, b.Save))
 	}
 }
 
