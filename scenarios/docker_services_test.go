@@ -162,7 +162,7 @@ func findNames(ctx context.Context, t *testing.T, a, b *machine, tiny string) {
 		t.Helper()
 		says(t, step+" in "+task, a.types(ctx, "orch exec "+task+" -- /tiny "+step).stdout, want)
 	}
-	for _, name := range []string{"app", "notes", "pages", "tasks.app"} {
+	for _, name := range []string{"app", "notes", "pages", "tasks.app", "0.tasks.app"} {
 		ask("edge-front", "get "+name+":8080", "hello")
 	}
 	ask("edge-front", "get master:7077", "hello")

@@ -275,8 +275,10 @@ func TestNoAgent(t *testing.T) {
 	for range 200 {
 		testkit.Must(t, (&dns.Conn{Conn: greedy}).WriteMsg(new(dns.Msg).SetQuestion("silent.test.", dns.TypeA)))
 	}
-	if code := ask("tasks.db."); code != dns.RcodeServerFailure {
-		t.Errorf("without an agent, the code for the tasks of a service is %d, want %d", code, dns.RcodeServerFailure)
+	for _, name := range []string{"tasks.db.", "0.tasks.db."} {
+		if code := ask(name); code != dns.RcodeServerFailure {
+			t.Errorf("without an agent, the code for %s is %d, want %d", name, code, dns.RcodeServerFailure)
+		}
 	}
 	if outside, service := ask("example.org."), ask("db."); outside != dns.RcodeNameError || service != dns.RcodeServerFailure {
 		t.Errorf("without an agent, the codes are %d and %d, want that of the server and %d", outside, service, dns.RcodeServerFailure)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/miekg/dns"
 	"golang.org/x/sys/unix"
+
+	"github.com/exitae337/orchestergo/runtime/util/taskname"
 )
 
 // An agent answers the DNS queries of the tasks. While there is none, they would not even find names of the
@@ -128,7 +130,7 @@ func (s *server) answer(c net.PacketConn) {
 // lookUp forwards a DNS query to the engine's server. That server does not know the cluster's services, whose names have no dot, also
 // after the prefix "tasks.". Queries for those get SERVFAIL, as do queries that the server does not answer, and those of internal tasks.
 func (s *server) lookUp(from net.Addr, q *dns.Msg) *dns.Msg {
-	name := strings.TrimPrefix(strings.ToLower(q.Question[0].Name), "tasks.")
+	_, name, _ := taskname.Cut(strings.ToLower(q.Question[0].Name))
 	if strings.Contains(strings.TrimSuffix(name, "."), ".") && s.forwardsFor(from) {
 		client := dns.Client{Timeout: answerLimit, UDPSize: dns.MaxMsgSize}
 		if m, _, err := client.Exchange(q, s.dns.String()); err == nil {

@@ -139,6 +139,7 @@ func TestExplainToKnowsNames(t *testing.T) {
 		o.orch("run -d --name blog --ingress 8080:80 --domain blog.lan:80 v1", exit.Done)
 		o.answers("explain blog --to db", exit.Done, "use db.shop")
 		o.answers("explain blog --to tasks.db", exit.Done, "use tasks.db.shop")
+		o.answers("explain blog --to 0.tasks.db", exit.Done, "use 0.tasks.db.shop")
 		for _, args := range []string{"blog --to tasks.db.shop", "blog --to shop-db", "shop-web --to db"} {
 			if got := o.orch("explain "+args, exit.Done).Out; strings.Contains(got, "hint") {
 				t.Errorf("%s: got %q, want no hint", args, got)

@@ -52,13 +52,33 @@ func (n *Network) followServices(ctx context.Context) {
 		n.setRequestLog(w)
 		n.mesh.SetDomainPorts(n.setDomains(w, changed))
 		n.mesh.SetTraits(traitsOf(w.Index.With(index.Current)))
-		n.mesh.Update(changed, projects)
+		n.mesh.Update(changed, projects, rosterOf(w))
 		if timing.Sleep(ctx, serviceWait+serviceShare*time.Since(began)+n.state.CrowdPause()) {
 			untilAudit, cancel := context.WithTimeout(ctx, timing.OnGrid(auditEvery))
 			n.state.Revisions.Next(untilAudit, "", seen)
 			cancel()
 		}
 	}
+}
+
+// rosterOf returns the last argument of mesh.Mesh.Update.
+func rosterOf(w *world.World) mesh.Roster {
+	down := map[api.NodeID]bool{}
+	for id, node := range w.Nodes {
+		if !node.TakesConnections() {
+			down[id] = true
+		}
+	}
+
+	jobs := w.Index.With(index.Current)
+	replicas := func(name string) int {
+		job := jobs.Get(name)
+		if job == nil || job.Lifecycle().Global {
+			return 0
+		}
+		return job.Replicas()
+	}
+	return mesh.Roster{Replicas: replicas, Down: down}
 }
 
 // traitsOf returns the argument of mesh.Mesh.SetTraits for a snapshot of the jobs.

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/runtime/util/taskname"
 )
 
 // A reach is the answer of orch explain --to.
@@ -65,8 +66,8 @@ func readReach(ctx context.Context, c console.Client, job, service string) (reac
 	}
 	to, err := serviceMeant(list, services, from, service)
 	name, prefix := service, ""
-	if rest, ok := strings.CutPrefix(service, "tasks."); ok && api.CodeOf(err) == api.JobNotFound {
-		name, prefix = rest, "tasks."
+	if _, rest, ok := taskname.Cut(service); ok && api.CodeOf(err) == api.JobNotFound {
+		name, prefix = rest, strings.TrimSuffix(service, rest)
 		to, err = serviceMeant(list, services, from, name)
 	}
 	client := list.Jobs[from.Name]

@@ -1,6 +1,8 @@
 package mesh
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -124,16 +126,13 @@ func touch(entries map[string]*entry, owner string, now time.Time) *entry {
 // that nobody has had, and then takes the ones that were unused for the longest time, but at least for
 // an hour. Tasks get half of all addresses at most, so that a large service leaves some for the others.
 // It returns how many owners got none, and whether b changed.
-//
-// The first address of all is the gateway's own, and the last may be the broadcast address.
 func (b *addressBook) assign(all netip.Prefix, now time.Time) (without int, changed bool) {
 	type holder struct {
 		entries map[string]*entry
 		owner   string
 		*entry
 	}
-	var idle []holder
-	var wanting []*entry
+	var idle, wanting []holder
 	taken := map[netip.Addr]bool{}
 	forTasks := 1 << (all.Addr().BitLen() - all.Bits()) / 2 // how many more they may get
 	for _, e := range b.Tasks {
@@ -159,7 +158,7 @@ func (b *addressBook) assign(all netip.Prefix, now time.Time) (without int, chan
 				if e == b.Tasks[owner] {
 					forTasks--
 				}
-				wanting = append(wanting, e)
+				wanting = append(wanting, holder{entries, owner, e})
 			default:
 				delete(entries, owner)
 				changed = true
@@ -167,24 +166,48 @@ func (b *addressBook) assign(all netip.Prefix, now time.Time) (without int, chan
 		}
 	}
 	slices.SortStableFunc(idle, func(x, y holder) int { return x.Unused.Compare(y.Unused) })
-	next := all.Masked().Addr().Next()
 	for _, e := range wanting {
-		for taken[next] {
-			next = next.Next()
+		name := e.owner
+		if e.entry == b.Projects[name] {
+			name += "/dns" // a job may have the same name
 		}
+
 		old := e.Address
+		e.Address = freeAddress(all, name, taken)
 		switch {
-		case all.Contains(next.Next()):
-			e.Address, next = next, next.Next()
+		case e.Address.IsValid():
+			taken[e.Address] = true
 		case len(idle) > 0:
 			e.Address = idle[0].Address
 			delete(idle[0].entries, idle[0].owner)
 			idle = idle[1:]
 		default:
-			e.Address = netip.Addr{}
 			without++
 		}
 		changed = changed || e.Address != old
 	}
 	return without, changed
+}
+
+// freeAddress returns the first address that is not taken, starting at one that is derived from the owner's name. It returns the zero
+// value if all are taken.
+//
+// Programs such as Redis Sentinel pass resolved addresses to other nodes, and equal hosts have the same range. With derived addresses,
+// such an address nearly always means the same there, or nothing. The derivation must therefore not change between releases.
+func freeAddress(all netip.Prefix, owner string, taken map[netip.Addr]bool) netip.Addr {
+	// The first address is the gateway's own, and the last may be the broadcast address.
+	first := binary.BigEndian.Uint32(all.Masked().Addr().AsSlice()) + 1
+	usable := 1<<(32-all.Bits()) - 2
+	if len(taken) >= usable {
+		return netip.Addr{}
+	}
+
+	hash := sha256.Sum256([]byte(owner))
+	for offset := binary.BigEndian.Uint32(hash[:]); ; offset++ {
+		var octets [4]byte
+		binary.BigEndian.PutUint32(octets[:], first+offset%uint32(usable))
+		if address := netip.AddrFrom4(octets); !taken[address] {
+			return address
+		}
+	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/runtime/util/taskname"
 )
 
 // projectOf returns the name under which tasks know a project. DNS ignores case.
@@ -120,18 +121,19 @@ func (d *directory) set(job string, s *api.NamedService) {
 //   - "db", on one of its networks;
 //   - "shop-db", from any project: a job of that name in the project shop, or else its service db;
 //   - "shop-db-1" and "shop_db_1", as Compose names the containers of that service;
-//   - "tasks.db", as Swarm names the tasks of a service; also "tasks.db.shop", and "tasks." with any other name that has no dot.
+//   - "tasks.db", as Swarm names the tasks of a service; also "tasks.db.shop", and "tasks." with any other name that has no dot;
+//   - "0.tasks.db", that is, a number before any of the names with "tasks.".
 func (d directory) find(from Task, name string) *api.NamedService {
 	s, _ := d.lookUp(from, name)
 	return s
 }
 
-// lookUp is find, and also reports whether the name stands for each task of the service.
+// lookUp is find, and also reports whether the name stands for the service's tasks, or for one of them.
 func (d directory) lookUp(from Task, name string) (s *api.NamedService, each bool) {
 	if s := d.named(from, name); s != nil {
 		return s, false
 	}
-	rest, is := strings.CutPrefix(strings.ToLower(name), "tasks.")
+	_, rest, is := taskname.Cut(strings.ToLower(name))
 	if !is {
 		return nil, false
 	}
@@ -191,10 +193,10 @@ func overlap(a, b []string) bool {
 }
 
 // isInternalName reports whether name is never forwarded to DNS servers outside the cluster: it has no dot, apart
-// from a prefix "tasks.".
+// from a prefix such as "tasks." or "0.tasks.".
 func isInternalName(name string) bool {
-	name = strings.ToLower(name)
-	return name != "" && !strings.Contains(strings.TrimPrefix(name, "tasks."), ".")
+	_, service, _ := taskname.Cut(strings.ToLower(name))
+	return name != "" && !strings.Contains(service, ".")
 }
 
 // withoutNumber returns "shop-db" for "shop-db-1", and names without a number as they are.

@@ -54,6 +54,7 @@ func (m *Mesh) respond(g *gateway, at endpoint, from netip.Addr, network string,
 		return reply(q, dns.RcodeFormatError)
 	}
 	name := strings.TrimSuffix(q.Question[0].Name, ".")
+	m.awaitReplica(g.ctx, from, name)
 	asker, ok := m.asker(g.ctx, m.plan.Load().endpoints[at].project, from, name)
 	if !ok {
 		return reply(q, dns.RcodeServerFailure)

@@ -6,7 +6,7 @@
 //
 //	m := mesh.Open(config)             // reads the addresses that were handed out before
 //	go m.Run(ctx)                      // until the agent stops
-//	m.Update(changed, projects)        // at the start, and whenever the table changes
+//	m.Update(changed, projects, r)     // at the start, and whenever the table changes
 //	m.SetTasks(tasks)                  // whenever a container has started, or the networks of its job have changed
 //	m.SetPolicy(policy)                // whenever the networks of any job have changed
 //	dns, err := m.Prepare(ctx, "shop") // before a container is created: for runtime.Spec.DNS
@@ -29,7 +29,8 @@
 // If a service has a single task, the service's names resolve to the task's own address inside that task, so that it can listen on them.
 //
 // The names tasks.db and tasks.db.shop have one address for each ready task, which leads to just that task. If no task is
-// ready, they have one for each task that has a node. A task of the service finds its own address there.
+// ready, they have one for each task that has a node. A task of the service finds its own address there. The name 0.tasks.db has the
+// address of task 0 alone, whether that is ready or not.
 //
 // # Isolation
 //
@@ -41,6 +42,8 @@
 // The addresses of services and of each project's DNS server are stable. An address is reused only when no unused address is left, and at
 // least an hour after its owner was removed. If the addresses run out (a /21 has 2046), new services and projects get none, and the mesh
 // logs this. Queries for such a service fail, and so does Prepare for such a project.
+//
+// New addresses are derived from names, so nodes with the same range nearly always agree on them.
 //
 // The address of a task is also stable, even when the task is replaced or moves. Tasks get half of the addresses at most, and those without
 // one are left out of the answers.

@@ -127,5 +127,5 @@ func (m *Mesh) Set(services []api.NamedService, projects []string) {
 		changed[job] = nil
 	}
 	maps.Copy(changed, byJob(services...))
-	m.Update(changed, projects)
+	m.Update(changed, projects, Roster{Replicas: func(string) int { return 0 }})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/util/taskname"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
@@ -64,6 +65,28 @@ func (m *Mesh) identify(ctx context.Context, project string, from netip.Addr, na
 		t, sure = m.taskAt(project, from, name)
 	}
 	return t
+}
+
+// awaitReplica delays a query for a name such as 0.tasks.db until the mesh can tell whether that is the sender's own name. A replica
+// resolves its name as soon as it starts, which can be before the mesh knows its container or its service.
+func (m *Mesh) awaitReplica(ctx context.Context, from netip.Addr, name string) {
+	canTell := func() bool {
+		t, known := m.liveTask(from)
+		p := m.plan.Load()
+		return known && (p.jobs.Get(t.Job) != nil || p.find(t, name) != nil)
+	}
+	number, _, _ := taskname.Cut(strings.ToLower(name))
+	if number == "" || canTell() {
+		return
+	}
+
+	ctx, end := m.strangers.Begin(ctx, from.String())
+	defer end()
+	for until := time.Now().Add(identifyTimeout); time.Now().Before(until) && timing.Sleep(ctx, identifyInterval); {
+		if canTell() {
+			return
+		}
+	}
 }
 
 // taskAt returns the task of a project at an address, as far as that is known now, and whether it is enough to

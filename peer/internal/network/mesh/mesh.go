@@ -234,13 +234,15 @@ func (m *Mesh) Run(ctx context.Context) {
 
 // Update takes the services that have changed, by job and with nil for a removed one. It also takes
 // all projects with tasks on this node. It does not wait until that has taken effect. The caller
-// must not change the services afterwards.
-func (m *Mesh) Update(changed map[string]*api.NamedService, projects []string) {
+// must not change the services or the roster afterwards.
+func (m *Mesh) Update(changed map[string]*api.NamedService, projects []string, roster Roster) {
 	m.updating.Lock()
 	defer m.updating.Unlock()
 
 	last := cmp.Or(m.table.Load(), &table{})
-	m.table.Store(last.with(changed, projects, time.Now()))
+	next := last.with(changed, projects, time.Now())
+	next.roster = roster
+	m.table.Store(next)
 	select {
 	case m.wake <- struct{}{}:
 	default:

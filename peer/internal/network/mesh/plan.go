@@ -52,6 +52,9 @@ type plan struct {
 	addresses map[string]netip.Addr // by job
 	tasks     map[string]netip.Addr // of the tasks that were asked for, such as "db.0"; not valid if all are in use
 	endpoints map[endpoint]target
+
+	roster    Roster
+	instances map[string]api.ServiceTask // by slot: the attempt to which the task's address leads
 }
 
 // newPlan works out where to listen. Services get a listener for each port on which one of their ready
@@ -63,7 +66,7 @@ type plan struct {
 func newPlan(t *table, b *addressBook, publishOn netip.Addr, now time.Time) *plan {
 	p := &plan{
 		t.withRecentPorts(now), t.hosts, map[string]netip.Addr{}, map[string]netip.Addr{},
-		make(map[endpoint]target, len(b.Services)+t.ingress.Len()),
+		make(map[endpoint]target, len(b.Services)+t.ingress.Len()), t.roster, map[string]api.ServiceTask{},
 	}
 	for project, e := range b.Projects {
 		if e.Address.IsValid() && e.inUse(now) {
@@ -86,9 +89,7 @@ func newPlan(t *table, b *addressBook, publishOn netip.Addr, now time.Time) *pla
 			}
 		}
 	}
-	for s := range p.withTaskAddresses(b) {
-		p.addTasks(s, b)
-	}
+	p.addTasks(b, now)
 	for job, ports := range t.ingress.All() {
 		for _, port := range ports {
 			p.endpoints[ingressAt(port, publishOn)] = target{job: job, port: port.Target, proxyHeader: port.ProxyProtocol}
@@ -119,7 +120,7 @@ func (p *plan) service(t target) (*api.NamedService, int, error) {
 	case s == nil:
 		return nil, 0, fmt.Errorf("the job %s was removed", t.job)
 	case t.slot != "":
-		return filterSlot(s, t.slot), t.port, nil
+		return p.filterSlot(s, t.slot), t.port, nil
 	case t.port == 0 && len(s.Ports) > 0:
 		return s, s.Ports[0], nil
 	}

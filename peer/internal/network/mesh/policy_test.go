@@ -107,12 +107,12 @@ func (e *enforcing) awaitDenials(want ...string) {
 
 func TestIsolationHidesEachName(t *testing.T) {
 	e := startEnforcing(t)
-	names := []string{"db", "db.shop", "shop-db", "shop_db_1", "tasks.db", "tasks.db.shop"}
+	names := []string{"db", "db.shop", "shop-db", "shop_db_1", "tasks.db", "tasks.db.shop", "0.tasks.db", "0.tasks.db.shop"}
 	e.SetPolicy(webOn("front"))
 	for _, name := range names {
 		e.wantCode(name, dns.RcodeNameError)
 	}
-	e.awaitDenials("shop-web shop-db 6")
+	e.awaitDenials("shop-web shop-db 8")
 	e.wantCode("example.test", dns.RcodeSuccess)
 
 	e.SetPolicy(webOn("back"))

@@ -16,6 +16,7 @@ type table struct {
 	ingress  index.Map[[]api.Port]     // by job, for the jobs that have ingress ports
 	closing  map[servicePort]time.Time // when each port lost its last ready task
 	projects map[string]bool           // the projects with tasks on this node
+	roster   Roster
 }
 
 // with returns the table after some services have changed. A nil service is removed.

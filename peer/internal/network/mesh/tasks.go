@@ -10,9 +10,16 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/util/taskname"
 )
 
-// The name tasks.SERVICE has one address for each task of the service, as in Swarm.
+// The name tasks.SERVICE has one address for each task of the service, as in Swarm. NUMBER.tasks.SERVICE has one of those addresses.
+
+// A Roster has what the names of tasks depend on, apart from the services.
+type Roster struct {
+	Replicas func(job string) int // how many numbered tasks a job should have; must be safe for concurrent use
+	Down     map[api.NodeID]bool  // the nodes that take no connections
+}
 
 // tasksTTL is the TTL in seconds of DNS answers for tasks.SERVICE. It is short, since tasks come and go.
 const tasksTTL = 5
@@ -40,35 +47,62 @@ func listedSlots(s *api.NamedService, asker Task) (slots []string) {
 	return slices.Compact(slots)
 }
 
-// addTasks adds to p the addresses that the tasks of s have in b, and the ports on which these tasks take connections and
-// datagrams.
-func (p *plan) addTasks(s *api.NamedService, b *addressBook) {
-	for _, t := range s.Tasks {
-		slot := slotOf(t.Task)
-		e := b.Tasks[slot]
-		if e == nil {
-			continue
+// slotsNamed returns the slots whose addresses the task asker gets for a name of the tasks of s. A numbered name resolves even while its
+// task has no node, because members of a cluster resolve each other as they start, and some exit if a name is unknown.
+func (p *plan) slotsNamed(name string, s *api.NamedService, asker Task) []string {
+	number, _, _ := taskname.Cut(strings.ToLower(name))
+	if number == "" {
+		return listedSlots(s, asker)
+	}
+
+	slot := s.Job + "." + number
+	id, err := api.ParseTaskID(slot)
+	isWanted := err == nil && id.Index < p.roster.Replicas(s.Job)
+	isPlaced := slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return slotOf(t.Task) == slot })
+	if isWanted || isPlaced || slot == slotOf(asker.ID) {
+		return []string{slot}
+	}
+	return nil
+}
+
+// addTasks adds to p the addresses that tasks have in b, and the ports on which these tasks take connections and datagrams.
+func (p *plan) addTasks(b *addressBook, now time.Time) {
+	for slot, e := range b.Tasks {
+		if e.inUse(now) {
+			p.tasks[slot] = e.Address
 		}
-		p.tasks[slot] = e.Address
-		if !t.Ready || !e.Address.IsValid() {
-			continue
+	}
+
+	// An address leads to the slot's ready instance, or else to its newest one, which is listed last. Members of a cluster have to reach
+	// each other before they can become healthy. A task on a node that is down refuses clients, so that they try the next member.
+	for s := range p.withTaskAddresses(b) {
+		for _, t := range s.Tasks {
+			slot := slotOf(t.Task)
+			isReachable := t.Ready || !p.roster.Down[t.Node]
+			if p.tasks[slot].IsValid() && isReachable && !p.instances[slot].Ready {
+				p.instances[slot] = t
+			}
 		}
+	}
+
+	for slot, t := range p.instances {
+		job, _, _ := strings.Cut(slot, ".")
 		for k, ports := range map[endpointKind][]int{serviceTCP: t.Ports, serviceUDP: t.UDPPorts} {
 			for _, port := range ports {
-				p.endpoints[endpoint{k, netip.AddrPortFrom(e.Address, uint16(port))}] = target{job: s.Job, slot: slot, port: port}
+				p.endpoints[endpoint{k, netip.AddrPortFrom(p.tasks[slot], uint16(port))}] = target{job: job, slot: slot, port: port}
 			}
 		}
 	}
 }
 
-// filterSlot returns a copy of s that has only the attempts of one slot.
-func filterSlot(s *api.NamedService, slot string) *api.NamedService {
+// filterSlot returns a copy of s that has only the instance to which a slot's address leads. That instance counts as ready.
+func (p *plan) filterSlot(s *api.NamedService, slot string) *api.NamedService {
+	t, found := p.instances[slot]
 	one := *s
-	one.Tasks = nil
-	for _, t := range s.Tasks {
-		if slotOf(t.Task) == slot {
-			one.Tasks = append(one.Tasks, t)
-		}
+	one.Tasks, one.Ports, one.UDPPorts = nil, t.Ports, t.UDPPorts
+	if found {
+		t.Ready = true
+		one.Tasks = []api.ServiceTask{t}
 	}
 	return &one
 }
@@ -85,13 +119,13 @@ func (m *Mesh) assignTaskAddresses(slots []string) *plan {
 	return m.plan.Load()
 }
 
-// answerTasks returns the answer to a query for tasks.SERVICE, with the addresses in random order. A task of the service
-// finds its own address among them, so that it can tell itself from the others.
+// answerTasks returns the answer to a query for tasks.SERVICE or NUMBER.tasks.SERVICE, with the addresses in random order. A task of the
+// service finds its own address among them, so that it can tell itself from the others.
 func (m *Mesh) answerTasks(p *plan, s *api.NamedService, asker Task, q *dns.Msg) *dns.Msg {
 	ask := q.Question[0]
 	msg := reply(q, dns.RcodeSuccess)
 	msg.Authoritative = true
-	slots := listedSlots(s, asker)
+	slots := p.slotsNamed(ask.Name, s, asker)
 	if len(slots) == 0 {
 		msg.Rcode = dns.RcodeNameError
 		return msg

@@ -23,8 +23,11 @@ func (n *node) addresses(server netip.Addr, name string) (all []netip.Addr) {
 	for _, r := range m.Answer {
 		all = append(all, netip.MustParseAddr(r.(*dns.A).A.String()))
 	}
-	slices.SortFunc(all, netip.Addr.Compare)
-	return all
+	return sorted(all...)
+}
+
+func sorted(all ...netip.Addr) []netip.Addr {
+	return slices.SortedFunc(slices.Values(all), netip.Addr.Compare)
 }
 
 // answers returns what each of the addresses answers on a port.
@@ -56,11 +59,12 @@ func TestAddressOfEachTask(t *testing.T) {
 	n.set(service("shop", "web", []int{80}, zero, one, ten))
 	shop := n.prepare("shop")
 	all := n.addresses(shop, "tasks.web")
+	bySlot := []netip.Addr{n.address(shop, "0.tasks.web"), n.address(shop, "1.tasks.web"), n.address(shop, "10.tasks.web")}
 	want := func(what string, said ...string) {
 		t.Helper()
 		for range 5 { // the address of a service leads to other tasks in turn
-			if got := n.answers(all, 80); !slices.Equal(got, said) {
-				t.Fatalf("%s: the addresses %s answer %q, want %q", what, all, got, said)
+			if got := n.answers(bySlot, 80); !slices.Equal(got, said) {
+				t.Fatalf("%s: the addresses %s answer %q, want %q", what, bySlot, got, said)
 			}
 		}
 	}
@@ -76,21 +80,21 @@ func TestAddressOfEachTask(t *testing.T) {
 
 	self := netip.MustParseAddr("127.0.0.1") // from which the test asks
 	n.SetTasks([]mesh.Task{{ID: zero.Task, Job: "shop-web", Project: "shop", Address: self}})
-	if got, want := n.addresses(shop, "tasks.web"), []netip.Addr{all[1], all[2], self}; !slices.Equal(got, want) {
+	if got, want := n.addresses(shop, "tasks.web"), sorted(bySlot[1], bySlot[2], self); !slices.Equal(got, want) {
 		t.Errorf("the first task finds %s, want %s", got, want)
 	}
 
 	one.Ready, ten.Ready = false, false
 	later := service("shop", "web", []int{80}, zero, one, task("shop-web.1@2", "n3", 80), ten)
 	n.set(later)
-	want("after the changes", "shop-web.0@1 hello", "shop-web.1@2 hello", "refused")
+	want("after the changes", "shop-web.0@1 hello", "shop-web.1@2 hello", "shop-web.10@1 hello")
 
 	n.stop()
 	n = start(t, f, file, "")
 	n.set(later)
-	want("after a restart", "shop-web.0@1 hello", "shop-web.1@2 hello", "refused")
-	if got := n.addresses(shop, "tasks.web"); !slices.Equal(got, all[:2]) {
-		t.Errorf("with two ready tasks, tasks.web has the addresses %s, want %s", got, all[:2])
+	want("after a restart", "shop-web.0@1 hello", "shop-web.1@2 hello", "shop-web.10@1 hello")
+	if got, want := n.addresses(shop, "tasks.web"), sorted(bySlot[:2]...); !slices.Equal(got, want) {
+		t.Errorf("with two ready tasks, tasks.web has the addresses %s, want %s", got, want)
 	}
 }
 

@@ -156,7 +156,7 @@ func (s *udpProxy) forget(one *sender) {
 // other tasks.
 func (s *udpProxy) dropUnready(p *plan) {
 	ready := map[string]bool{"": true} // senders without a task yet are kept
-	if to := p.jobs.Get(p.endpoints[s.endpoint].job); to != nil {
+	if to, _, err := p.service(p.endpoints[s.endpoint]); err == nil {
 		for _, t := range to.Tasks {
 			ready[t.Task] = t.Ready
 		}
