@@ -131,6 +131,7 @@ func MakeFor(p *Project, deployed Deployed) Plan {
 		m.plan.Disabled = append(m.plan.Disabled, JobName(p.Name, name))
 	}
 	m.plan.WantedHere = m.volumesWantedHere()
+	m.warnOfContainerNames()
 	m.inheritGuards()
 	m.values()
 	m.keepMounts()
