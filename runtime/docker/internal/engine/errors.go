@@ -13,6 +13,8 @@ import (
 
 	cerrdefs "github.com/containerd/errdefs"
 	"github.com/docker/docker/client"
+
+	"github.com/exitae337/orchestergo/runtime/util/mounterr"
 )
 
 // Explain turns the error of a call to the engine into one for users. ctx is the caller's context, whose error wins if it has ended.
@@ -91,9 +93,10 @@ var (
 )
 
 // Readable returns the message for an error of the engine. Errors that users often meet, such as a port in use, get plain words. Others
-// keep their text, without the prefix that Docker's client adds.
+// keep their text, without mount options and the prefix that Docker's client adds.
 func Readable(err error) string {
 	s := strings.TrimPrefix(err.Error(), "Error response from daemon: ")
+	s = mounterr.WithoutOptions(s)
 	if m := portTaken.FindStringSubmatch(s); m != nil {
 		return fmt.Sprintf("port %s is in use on this node by another container", m[1])
 	}

@@ -14,6 +14,8 @@ func TestErrorsOfPorts(t *testing.T) {
 		far      = "port 80 cannot be published on 203.0.113.9: this node does not have that address"
 	)
 	for _, tt := range []struct{ name, message, want string }{
+		{"mount options", "failed to mount local volume: mount //nas/a:/v/_data, flags: 0x1, data: username=u,pass=a: b,c: no such device",
+			"failed to mount local volume: mount //nas/a:/v/_data, flags: 0x1: no such device"},
 		{"container", endpoint + "Bind for 0.0.0.0:80 failed: port is already allocated",
 			"port 80 is in use on this node by another container"},
 		{"container, 28", since28 + "Bind for :::80 failed: port is already allocated",
