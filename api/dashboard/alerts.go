@@ -41,7 +41,7 @@ func (p *Page) listAlerts(ctx context.Context) alertList {
 	}
 	var l alertList
 	who := api.CallerOf(ctx)
-	for _, a := range alerts {
+	for _, a := range redacted(ctx, alerts) {
 		own := a.Job != "" && a.Volume == "" && who.Has(inProject(a.Project))
 		l.Rows = append(l.Rows, alertRow{a, a.Dismissible && (own || who.Role == api.AdminRole)})
 	}

@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/redact"
 )
 
 //go:embed *.html *.css *.js
@@ -62,6 +63,9 @@ const patience = 10 * time.Second
 
 // Page serves the dashboard to browsers. It is safe for concurrent use.
 type Page struct {
+	// HashKey keys the hashes in views. The script compares them with those of the HTTP API, so both need the same key.
+	HashKey string
+
 	service   api.Service
 	revision  func(context.Context) string
 	parts     parts
@@ -118,11 +122,15 @@ var views = []struct {
 
 // Serve answers a request with a view or, if the request has HeaderPart, with the part of it that changes.
 func (p *Page) Serve(w http.ResponseWriter, r *http.Request) {
+	who := api.CallerOf(r.Context())
+	reader := redact.NewReader(context.WithoutCancel(r.Context()), p.service, who, p.HashKey) // others may wait for the same part
+	reader.KeepValues = true                                                                  // see [beyond]
+	r = r.WithContext(context.WithValue(r.Context(), readerKey{}, reader))
+
 	if r.URL.Query().Has("save") {
 		p.save(w, r)
 		return
 	}
-	who := api.CallerOf(r.Context())
 	key := fmt.Sprintf("%s %q %q %s", who.Role, who.Projects, who.Allow, r.URL.RawQuery) // viewers with other rights see other parts
 	made := p.parts.get(key, p.now(r.Context()), func() part { return p.render(r.Context(), r.URL.Query()) })
 	if r.Header.Get(HeaderPart) == "" {

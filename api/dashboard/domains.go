@@ -69,7 +69,7 @@ func (p *Page) domainsOf(ctx context.Context, job api.Job) (out []domain) {
 	all, _ := optional.Read(domainServer, api.DomainServer.Domains)(p.service, ctx) // the view does without
 	for _, d := range job.Domains {
 		if at := slices.IndexFunc(all, func(s api.DomainStatus) bool { return s.Name == d.Name }); at >= 0 {
-			out = append(out, domain{all[at], site{d}})
+			out = append(out, domain{redacted(ctx, all[at]), site{d}})
 		}
 	}
 	return out

@@ -26,7 +26,7 @@ func (p *Page) newFilter(ctx context.Context, r request, view string) (*filter, 
 	}
 	f := &filter{View: view, Project: r.Get("project"), Projects: []string{r.Get("project")}, names: map[string]bool{}}
 	f.colours = coloursOf(jobs)
-	for _, j := range jobs {
+	for _, j := range redacted(ctx, jobs) {
 		f.Projects = append(f.Projects, j.Project())
 		if f.Project == "" || j.Project() == f.Project {
 			f.Jobs = append(f.Jobs, j)

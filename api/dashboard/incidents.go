@@ -313,7 +313,7 @@ func (p *Page) snapshot(ctx context.Context, f *filter) (snapshot, error) {
 	if err != nil {
 		return snapshot{}, err
 	}
-	tasks, err := p.service.Tasks(ctx, api.TaskFilter{})
+	tasks, err := fetch(ctx, p.service.Tasks, api.TaskFilter{})
 	tasks = slices.DeleteFunc(tasks, func(t api.Task) bool { return !f.passes(t.Job) })
 	return snapshot{now: now, nodes: nodes, jobs: f.Jobs, tasks: tasks}, err
 }

@@ -48,7 +48,7 @@ func (j jobView) HasHostPorts() bool { return len(j.HostPorts()) > 0 }
 
 func (p *Page) job(ctx context.Context, r request) (view, error) {
 	name := r.Get("job")
-	story, err := p.service.Explain(ctx, name)
+	story, err := fetch(ctx, p.service.Explain, name)
 	if err != nil {
 		return view{}, err
 	}
@@ -107,7 +107,7 @@ func (p *Page) node(ctx context.Context, r request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	tasks, err := p.service.Tasks(ctx, api.TaskFilter{Node: string(node.ID)})
+	tasks, err := fetch(ctx, p.service.Tasks, api.TaskFilter{Node: string(node.ID)})
 	if err != nil {
 		return view{}, err
 	}

@@ -67,7 +67,7 @@ func (p *Page) tail(ctx context.Context, attempt string) *lastLines {
 		return nil
 	})
 	if err != nil && len(last.Lines) == 0 {
-		last.Fault = period(err.Error())
+		last.Fault = period(readerOf(ctx).Message(attempt, err.Error()))
 	}
 	last.Lines = last.Lines[max(0, len(last.Lines)-maxLastLines):]
 	return last

@@ -171,7 +171,7 @@ func jobOf(shown string) string {
 
 // attempts lists the tasks of a job, each followed by its earlier attempts.
 func (p *Page) attempts(ctx context.Context, job string) ([]choice, error) {
-	story, err := p.service.Explain(ctx, job)
+	story, err := fetch(ctx, p.service.Explain, job)
 	if err != nil {
 		return nil, err
 	}

@@ -126,7 +126,7 @@ func (p *Page) forecast(ctx context.Context, node api.NodeID) *forecast {
 	case <-cached.done:
 	case <-time.After(time.Until(cached.began.Add(extraWait))):
 	}
-	return cmp.Or(cached.latest.Load(), &forecast{Unknown: "the images of the tasks are still being checked."})
+	return cmp.Or(redacted(ctx, cached.latest.Load()), &forecast{Unknown: "the images of the tasks are still being checked."})
 }
 
 // beginForecast returns the cache entry of a node, and renews it in the background if it is stale.

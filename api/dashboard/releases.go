@@ -61,7 +61,7 @@ func (p *Page) releasesOf(ctx context.Context, project string, jobs []api.Job) (
 			return nil, err
 		}
 		if len(whole) > 0 { // or else it was dropped meanwhile
-			all = append(all, newRelease(whole[0], project, jobs, hasData, viewerOf(ctx)))
+			all = append(all, newRelease(redacted(ctx, whole[0]), project, jobs, hasData, viewerOf(ctx)))
 		}
 	}
 	for i := 1; i < len(all); i++ {

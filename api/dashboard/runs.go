@@ -22,7 +22,7 @@ func (p *Page) runsOf(ctx context.Context, job api.Job) ([]run, error) {
 	if job.Type != api.BatchJob {
 		return nil, nil
 	}
-	tasks, err := p.service.Tasks(ctx, api.TaskFilter{Job: job.Name, All: true})
+	tasks, err := fetch(ctx, p.service.Tasks, api.TaskFilter{Job: job.Name, All: true})
 	byLife := map[int64][]api.Task{}
 	for _, t := range tasks {
 		if t.Epoch > 0 {

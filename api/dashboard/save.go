@@ -58,7 +58,7 @@ func (p *Page) collect(ctx context.Context) (s saved, err error) {
 			if class := j.Class(); class != "bad" && class != "wait" && class != "busy" {
 				continue
 			}
-			story, err := p.service.Explain(ctx, j.Name)
+			story, err := fetch(ctx, p.service.Explain, j.Name)
 			if api.CodeOf(err) == api.JobNotFound { // it was removed meanwhile
 				continue
 			}

@@ -50,7 +50,7 @@ func (p *Page) task(ctx context.Context, q request) (view, error) {
 	if _, err := api.ParseTaskID(id); err != nil {
 		return view{}, err
 	}
-	story, err := p.service.Explain(ctx, id)
+	story, err := fetch(ctx, p.service.Explain, id)
 	if err != nil {
 		return view{}, err
 	}
@@ -81,7 +81,7 @@ func (p *Page) task(ctx context.Context, q request) (view, error) {
 	if err != nil {
 		t.Expired = err.Error()
 	} else {
-		t.Auction = newAuction(sheet, t.Task.Index)
+		t.Auction = newAuction(redacted(ctx, sheet), t.Task.Index)
 		t.Auction.Back = max(0, back)
 	}
 	asking.Wait()

@@ -138,7 +138,7 @@ func (p *Page) recent(ctx context.Context, since time.Time) ([]api.Event, error)
 	var all []api.Event
 	err := p.service.Events(ctx, api.EventFilter{Since: since}, func(e api.Event) error {
 		if e.Type != api.EventReset && e.Type != api.EventMark {
-			all = append(all, e)
+			all = append(all, redacted(ctx, e))
 		}
 		return nil
 	})

@@ -23,7 +23,7 @@ type version struct {
 
 // versionsOf returns the versions of a job that the node knows, newest first.
 func (p *Page) versionsOf(ctx context.Context, job api.Job) (all []version, err error) {
-	history, err := p.service.History(ctx, job.Name)
+	history, err := fetch(ctx, p.service.History, job.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -37,6 +37,7 @@ func (p *Page) versionsOf(ctx context.Context, job api.Job) (all []version, err 
 		if err != nil {
 			return nil, err
 		}
+		spec = redacted(ctx, spec)
 		v := version{Generation: g, Job: job.Name, Written: g.Time, Spec: spec}
 		v.Shadowed = taken[g.Generation] || g.State == "void"
 		differs := g.State != "current" && len(spec.Differs(job)) > 0
@@ -153,7 +154,7 @@ type specView struct {
 }
 
 func (p *Page) spec(ctx context.Context, r request) (view, error) {
-	job, err := p.service.Job(ctx, r.Get("spec"))
+	job, err := fetch(ctx, p.service.Job, r.Get("spec"))
 	if err != nil {
 		return view{}, err
 	}

@@ -68,6 +68,7 @@ func (p *Page) volumes(ctx context.Context, r request) (view, error) {
 		return view{}, err
 	}
 	all, err := p.service.Volumes(ctx)
+	all = redacted(ctx, all)
 	v := volumesView{
 		Project: f.Project,
 		Alerts:  r.alerts.where(func(a api.Alert) bool { return a.Volume != "" && f.passesAlert(a) }).first(headlineAlerts),
@@ -79,7 +80,7 @@ func (p *Page) volumes(ctx context.Context, r request) (view, error) {
 
 func (p *Page) volume(ctx context.Context, r request) (view, error) {
 	name := r.Get("volume")
-	all, err := p.service.Volume(ctx, name)
+	all, err := fetch(ctx, p.service.Volume, name)
 	v := volumesView{Only: name, Alerts: r.alerts.where(func(a api.Alert) bool { return a.Volume == name }), Volumes: byName(all, r.alerts)}
 	p.addSizes(ctx, v.Volumes)
 	return view{Title: name, Tab: "volumes", Name: "volumes.html", Data: v}, err
@@ -93,6 +94,7 @@ func (p *Page) volumesOf(ctx context.Context, job api.Job, alerts alertList) []v
 	ctx, cancel := context.WithTimeout(ctx, extraWait)
 	defer cancel()
 	all, err := p.service.Volumes(ctx)
+	all = redacted(ctx, all)
 	if err != nil {
 		return nil
 	}

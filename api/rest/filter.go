@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/redact"
 )
 
 // A jobFilter selects jobs from a list. Zero fields select all.
@@ -39,18 +40,18 @@ func readJobFilter(q url.Values) (f jobFilter, err error) {
 	return f, err
 }
 
-// selects reports whether j matches the filter, ignoring the limit.
-func (f jobFilter) selects(j api.Job) bool {
+// selects reports whether j matches the filter, ignoring the limit. It matches the labels that the reader sees.
+func (f jobFilter) selects(reader *redact.Reader, j api.Job) bool {
 	hasType := f.kind == "" || j.Type == f.kind
 	hasStatus := f.status == "" || j.Status != nil && j.Status.State == f.status
-	return j.Name > f.after && hasType && hasStatus && matchesAll(f.labels, j.Labels)
+	return j.Name > f.after && hasType && hasStatus && matchesAll(f.labels, reader.Labels(j))
 }
 
 // apply returns the selected jobs, and whether there are more of them than the limit. The jobs must
 // be sorted by name.
-func (f jobFilter) apply(jobs []api.Job) (page []api.Job, more bool) {
+func (f jobFilter) apply(reader *redact.Reader, jobs []api.Job) (page []api.Job, more bool) {
 	for _, j := range jobs {
-		if !f.selects(j) {
+		if !f.selects(reader, j) {
 			continue
 		}
 		if f.limit > 0 && len(page) == f.limit {

@@ -125,7 +125,7 @@ func (s *Server) jobs(w http.ResponseWriter, r *http.Request) ([]api.Job, error)
 	if err != nil {
 		return nil, err
 	}
-	page, more := f.apply(jobs)
+	page, more := f.apply(readerOf(w), jobs)
 	if more {
 		w.Header().Set("Link", nextPage(q, page[len(page)-1].Name))
 	}
@@ -135,7 +135,7 @@ func (s *Server) jobs(w http.ResponseWriter, r *http.Request) ([]api.Job, error)
 func (s *Server) job(w http.ResponseWriter, r *http.Request) (job api.Job, err error) {
 	name := r.PathValue("name")
 	if which := r.URL.Query().Get("generation"); which != "" {
-		job, err = s.generation(r, which)
+		job, err = s.generation(w, r, which)
 	} else {
 		job, err = s.cfg.Service.Job(r.Context(), name)
 	}

@@ -87,6 +87,8 @@ func (o *lineWriter) end() error {
 
 // line writes l. It fails if the client has disconnected.
 func (o *lineWriter) line(l api.LogLine) error {
+	l = readerOf(o.w).LogLine(l)
+
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.begin()

@@ -121,7 +121,12 @@ func ProblemJSON(e *api.Error) ([]byte, error) { return json.Marshal(problemOf(e
 
 // writeProblem writes err as an error response.
 func writeProblem(w http.ResponseWriter, r *http.Request, err error) {
-	e := asError(err)
+	about := ""
+	if strings.HasPrefix(r.URL.Path, pathJobs) || strings.HasPrefix(r.URL.Path, "/v1/tasks") {
+		about = pathName(r)
+	}
+	e := readerOf(w).Fault(about, asError(err))
+
 	p := problemOf(e, r.URL.EscapedPath())
 	if p.Status == http.StatusServiceUnavailable || p.Status == http.StatusTooManyRequests {
 		seconds := max(1, math.Ceil(e.RetryAfter.Seconds()))

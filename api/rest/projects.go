@@ -77,7 +77,7 @@ func deploying[In, Out any](
 }
 
 // listReleases returns the releases of a project. Their ETags are keyed like job ETags.
-func (s *Server) listReleases(_ http.ResponseWriter, r *http.Request) (_ []api.ProjectRelease, err error) {
+func (s *Server) listReleases(w http.ResponseWriter, r *http.Request) (_ []api.ProjectRelease, err error) {
 	var q api.ReleaseQuery
 	q.Check, err = boolParameter(r.URL.Query(), "check")
 	if err != nil {
@@ -90,22 +90,16 @@ func (s *Server) listReleases(_ http.ResponseWriter, r *http.Request) (_ []api.P
 		}
 	}
 	all, err := deploying(api.Deployer.ProjectReleases)(s.cfg.Service, r.Context(), pathName(r), q)
-	k, labels := s.keyerOf(r), map[string]string{api.LabelProject: pathName(r)}
-	for _, release := range all {
+	labels := map[string]string{api.LabelProject: pathName(r)}
+	for n, release := range all {
+		if !api.CallerOf(r.Context()).Has(api.Job{Labels: labels}) {
+			all[n].Missing = each(release.Missing, readerOf(w).Uploads)
+		}
 		for i, one := range release.Services {
-			release.Services[i].ETag = k.etag(api.Job{Name: one.Service.Job, Labels: labels, ETag: one.ETag})
+			release.Services[i].ETag = readerOf(w).ETag(api.Job{Name: one.Service.Job, Labels: labels, ETag: one.ETag})
 		}
 	}
 	return all, err
-}
-
-// showRelease returns r redacted for the token.
-func showRelease(who api.Token, r api.ProjectRelease) api.ProjectRelease {
-	r.Services = each(r.Services, func(s api.ReleasedService) api.ReleasedService {
-		s.Spec = showOrNil(who, s.Spec)
-		return s
-	})
-	return r
 }
 
 // ProjectReleases implements api.Deployer.

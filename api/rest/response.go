@@ -11,22 +11,19 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/internal/redact"
 )
 
-// writeJSON writes v as a JSON response. A nil slice becomes an empty list.
+// writeJSON writes v as a JSON response, without what the caller may not see. A nil slice becomes an empty list.
 func writeJSON(w http.ResponseWriter, status int, v any) error {
 	if list := reflect.ValueOf(v); list.Kind() == reflect.Slice && list.IsNil() {
 		v = []any{}
 	}
-	return writeBody(w, mediaJSON, status, v)
+	return writeBody(w, mediaJSON, status, redact.Apply(readerOf(w), v))
 }
 
-// writeBody writes v as a JSON response. It encodes v first, so that an encoding failure can still get an error response. It redacts the
-// environment variables and hashes that the caller may not see.
+// writeBody writes v as a JSON response. It encodes v first, so that an encoding failure can still get an error response.
 func writeBody(w http.ResponseWriter, media string, status int, v any) error {
-	if a, ok := w.(*response); ok && a.who.Role != api.AdminRole {
-		v = hidden(a.who, a.keyer.apply(v))
-	}
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
@@ -56,7 +53,15 @@ type response struct {
 	status int    // 0 until it is sent
 	route  string // the path of the route; empty if there is no such path
 	who    api.Token
-	keyer  keyer
+	reader *redact.Reader // nil until the caller is authenticated
+}
+
+// readerOf returns the caller that w responds to. An unauthenticated caller owns nothing.
+func readerOf(w http.ResponseWriter) *redact.Reader {
+	if a, ok := w.(*response); ok && a.reader != nil {
+		return a.reader
+	}
+	return &redact.Reader{}
 }
 
 func (a *response) WriteHeader(status int) {

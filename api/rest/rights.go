@@ -15,9 +15,8 @@ type rule func(s *Server, r *http.Request, who api.Token) error
 // rights holds a route's rules for the read and deploy roles. Admins can use every route. A route without rights is admin-only, and fails a
 // test.
 //
-// A job's environment variables are redacted unless the token may change the job; see [hidden]. These rules depend only on the request and
-// the job that it names. Checks that depend on other cluster state, or on a task's effective configuration, are in package
-// peer/core/rights.
+// These rules depend only on the request and the job that it names. Checks that depend on other cluster state, or on a task's effective
+// configuration, are in package peer/core/rights. Package redact decides what a token sees of a response.
 type rights struct{ read, deploy rule }
 
 // The rights that most routes have.
@@ -153,54 +152,4 @@ func (s *Server) own(r *http.Request, who api.Token, what, name string, users []
 		return who.NotNamed(what)
 	}
 	return nil
-}
-
-// hidden returns a response body redacted for the token, for example without the values of environment variables.
-func hidden(who api.Token, answer any) any {
-	switch v := answer.(type) {
-	case api.Job:
-		return who.Show(v)
-	case []api.Job:
-		return each(v, who.Show)
-	case waited:
-		v.Job = showOrNil(who, v.Job)
-		return v
-	case problem:
-		v.Current = showOrNil(who, v.Current)
-		return v
-	case api.Explanation:
-		v.Job = who.Show(v.Job)
-		return v
-	case api.ProjectRelease:
-		return showRelease(who, v)
-	case []api.ProjectRelease:
-		return each(v, func(r api.ProjectRelease) api.ProjectRelease { return showRelease(who, r) })
-	case []api.Aside:
-		return each(v, func(a api.Aside) api.Aside {
-			a.Spec = showOrNil(who, a.Spec)
-			return a
-		})
-	case []api.ComposeContainer:
-		return each(v, func(c api.ComposeContainer) api.ComposeContainer {
-			c.Volumes = api.ShowVolumes(c.Volumes)
-			return c
-		})
-	}
-	return answer
-}
-
-func each[T any](list []T, show func(T) T) []T {
-	out := make([]T, 0, len(list))
-	for _, one := range list {
-		out = append(out, show(one))
-	}
-	return out
-}
-
-func showOrNil(who api.Token, j *api.Job) *api.Job {
-	if j == nil {
-		return nil
-	}
-	shown := who.Show(*j)
-	return &shown
 }

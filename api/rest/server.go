@@ -17,6 +17,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/dashboard"
+	"github.com/exitae337/orchestergo/api/internal/redact"
 )
 
 // Timeouts that stop a client from holding a connection indefinitely. Log streams have no write timeout.
@@ -70,7 +71,7 @@ type Server struct {
 	mux        *http.ServeMux
 	page       *dashboard.Page
 	codes      codes
-	hashKey    string          // keys the hashes of jobs in responses; see keyer
+	hashKey    string          // keys the hashes of jobs in responses; see package redact
 	open       atomic.Int64    // how many streams are open
 	warned     atomic.Int64    // time of the last logged plain HTTP warning, in Unix seconds
 	streams    context.Context // cancelled on shutdown, which stops all streams and waits
@@ -84,6 +85,7 @@ func NewServer(cfg Config) *Server {
 	s.hashKey = cmp.Or(cfg.SessionKey, rand.Text())
 	s.streams, s.endStreams = context.WithCancel(context.Background())
 	s.page = dashboard.New(cfg.Service, s.revision())
+	s.page.HashKey = s.hashKey
 	for _, h := range cfg.Hosts {
 		s.hosts[hostName(h)] = true
 	}
@@ -147,7 +149,8 @@ func (s *Server) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 		s.refuse(w, r, err)
 		return
 	}
-	w.who, w.keyer = who.Token, keyer{who.Token, s.hashKey}
+	w.who = who.Token
+	w.reader = redact.NewReader(r.Context(), s.cfg.Service, who.Token, s.hashKey)
 	s.warnPlain(w, r, who)
 	if who.Name != "" {
 		entry = entry.WithField("token", who.Name)

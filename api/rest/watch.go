@@ -45,7 +45,7 @@ func (s *Server) watch(rt route, w http.ResponseWriter, r *http.Request) error {
 		last = s.cfg.Revision(ctx, job, last)
 		tag, same := quoted(last), false
 		if known != nil {
-			tag, same, err = s.sameAs(r, known, last)
+			tag, same, err = s.sameAs(w, r, known, last)
 			if err != nil {
 				return err
 			}
@@ -65,7 +65,7 @@ func (s *Server) watch(rt route, w http.ResponseWriter, r *http.Request) error {
 }
 
 // sameAs returns the response's ETag at a revision, and reports whether the client's ETags in known are still current.
-func (s *Server) sameAs(r *http.Request, known []string, revision string) (tag string, same bool, err error) {
+func (s *Server) sameAs(w http.ResponseWriter, r *http.Request, known []string, revision string) (tag string, same bool, err error) {
 	tag = quoted(revision)
 	same = slices.Contains(known, tag) || slices.Contains(known, "*")
 	if r.Pattern != pathJob {
@@ -75,7 +75,7 @@ func (s *Server) sameAs(r *http.Request, known []string, revision string) (tag s
 	if err != nil {
 		return "", false, err
 	}
-	tag = quoted(s.keyerOf(r).etag(job))
+	tag = quoted(readerOf(w).ETag(job))
 	return tag, same || slices.Contains(known, tag), nil
 }
 

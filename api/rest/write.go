@@ -62,9 +62,7 @@ func quoted(list string) string {
 
 // setETag sets the ETag header to the job's ETag, keyed for the caller.
 func setETag(w http.ResponseWriter, job api.Job) {
-	if a, ok := w.(*response); ok {
-		job.ETag = a.keyer.etag(job)
-	}
+	job.ETag = readerOf(w).ETag(job)
 	if job.ETag != "" {
 		w.Header().Set("ETag", `"`+job.ETag+`"`)
 	}
