@@ -129,7 +129,7 @@ func (f *taskFlow) stopAfterFailedHook(container action.Container, hookErr error
 	}
 
 	log := f.tasks.log.WithField("task", container.Labels.Task())
-	log.WithError(hookErr).Warn("post_start failed")
+	log.Warn("post_start failed") // the error quotes the hook's output, so only the task's reason has it
 
 	f.tasks.recordStopRequest(container.ID, f.Now)
 	err := f.Do(effect.End{Container: container, Grace: time.Duration(container.Labels.StopTimeout)})
