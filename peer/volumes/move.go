@@ -94,6 +94,9 @@ type move struct {
 // starts without its data.
 func (mv *move) run(ctx context.Context) error {
 	w := mv.state.View()
+	if err := w.CheckMove(api.CallerOf(ctx), mv.slot); err != nil {
+		return err
+	}
 
 	// The task is already on the target, so there is nothing to transfer.
 	if volumes.WaitsOn(w, mv.slot, mv.target.ID) {

@@ -32,6 +32,22 @@ func (e *Editor) checkPermitted(ch Change, old *record.Job, next *api.Job) error
 	return checkGrowth(*token, old, next)
 }
 
+// checkStartPermitted calls [rights.Cluster.CheckStart] if a token's write lets an existing job run on nodes where it does not run now.
+func (e *Editor) checkStartPermitted(ch Change, old, next *record.Job) error {
+	if !isRestricted(ch.By) || !jobExists(old) || !next.ShouldRun() {
+		return nil
+	}
+
+	// A token may always start a job as an admin wrote it.
+	starts := !old.ShouldRun() && limitingToken(ch, old, next) != nil
+	grows := next.Spec.MaxTasks() > max(old.Spec.MaxTasks(), 1)
+	moves := next.Spec.Type != old.Spec.Type || !slices.Equal(next.Spec.Constraints, old.Spec.Constraints)
+	if !starts && !grows && !moves {
+		return nil
+	}
+	return e.Index.Rights().CheckStart(*ch.By, &next.Spec)
+}
+
 // isRestricted reports whether the token's permissions are limited. Admins and orch itself (nil) may do anything.
 func isRestricted(token *api.Token) bool {
 	return token != nil && token.Role != api.AdminRole

@@ -100,6 +100,7 @@ func (x *Index) describeCurrentIncarnation(job *record.Job, hashes []string) rig
 	current := x.VersionsWithHashes(job, job.Incarnation(), hashes)
 	specs := append([]*api.Job{&job.Spec}, current.Versions...)
 	current.Versions = slices.Compact(specs)
+	current.Created = job.Incarnation()
 	current.Runs = job.ShouldRun()
 	return current
 }
@@ -241,4 +242,24 @@ func (x *Index) ProjectOfVolume(name string) string {
 		}
 	}
 	return ""
+}
+
+// HasUsedImage reports whether a job of the token's projects runs or mounts the image, in any version that a rollback can restore.
+func (x *Index) HasUsedImage(token api.Token, image string) bool {
+	uses := func(spec *api.Job) bool {
+		return spec != nil && token.Has(*spec) && (spec.Image == image || slices.Contains(spec.Images(), image))
+	}
+	versionUses := func(version Version) bool { return uses(&version.Spec) }
+
+	for name, job := range x.Jobs.All() {
+		if uses(&job.Spec) || uses(job.Previous) || slices.ContainsFunc(x.Versions.ByJob[name], versionUses) {
+			return true
+		}
+	}
+	for _, released := range x.ReleasedJobs {
+		if uses(&released.Spec) {
+			return true
+		}
+	}
+	return false
 }

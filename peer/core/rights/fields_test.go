@@ -46,7 +46,7 @@ var checked = map[string]func(*api.Job){
 var harmless = map[string]string{
 	"the cluster sets it": `id generation etag template_hash created_at updated_at coordinator status
 		rolled_back durability plan secrets.version`,
-	"it acts inside the container": `image digest pull command env user working_dir entrypoint extra_hosts init read_only tmpfs ulimits.soft
+	"it acts inside the container": `pull command env user working_dir entrypoint extra_hosts init read_only tmpfs ulimits.soft
 		ulimits.hard cap_drop stop_signal shm_size sysctls group_add stdin_open tty pids_limit
 		new_privileges attended logging.driver logging.options
 		post_start.command post_start.env post_start.user post_start.working_dir
@@ -58,7 +58,8 @@ var harmless = map[string]string{
 		stop_timeout start_timeout failover_after on_partition
 		max_parallel update pack constraints spread_over max_per_node schedule time_zone time_limit scratch copies
 		copy_every max_pause volumes.data volumes.external max_attempts autoscale`,
-	"it affects only jobs of the same project": `apart`,
+	"uploaded directories are checked, see TestClusterTokenAndUploadedFiles; other images are shared": `image digest`,
+	"it affects only jobs of the same project, see TestApartGroupOfAProtectedJob":                     `apart`,
 	"it is a detail of something that is checked": `devices.target devices.permissions ports.target
 		ports.protocol ports.host_ip ports.proxy_protocol needs domains.path domains.port domains.http domains.h2c domains.redirect
 		domains.redirect_path domains.tls domains.strip domains.sticky domains.headers domains.allow

@@ -7,15 +7,13 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// A job that holds a name or a port receives the traffic meant for it, so a token must not take names or ports of other projects.
+// A job that holds a name receives the traffic meant for it, so a token must not take the names of other projects.
 
 // checkJobName returns a Forbidden error if a job name starts with the prefix of another project. orch deploy gives such names to that
 // project's jobs, and other programs may connect to them.
 func (c *Cluster) checkJobName(token api.Token, name string) error {
 	if owner := c.projectByPrefix(token, name, jobSeparator); owner != "" && !slices.Contains(token.Projects, owner) {
-		return api.Errorf(api.Forbidden, "the name %s belongs to project %s, but token %s is limited to %s",
-			name, owner, token.Name, projects(token)).
-			WithHint("choose another name")
+		return foreignNameError(token, name, owner)
 	}
 	return nil
 }
@@ -28,7 +26,52 @@ func (c *Cluster) checkDNSNames(token api.Token, current, next *api.Job) error {
 			return err
 		}
 	}
+
+	for contest := range c.Contests(current, next) {
+		// A younger job gets the name once the holder stops. That is accepted for two services of the same name, and for a client that
+		// has joined the job's own network, because many projects have a "web" behind one proxy.
+		isAlias := hasAlias(next, contest.Name) || hasAlias(contest.Holder, contest.Name)
+		takesAliasLater := isAlias && !c.ownsNetwork(token, contest.Network)
+		if (contest.Displaces || takesAliasLater) && !token.Has(*contest.Holder) {
+			return contest.refusal(token, next)
+		}
+	}
+
+	for _, name := range dnsNames(next) {
+		if current != nil && slices.Contains(dnsNames(current), name) {
+			continue
+		}
+		if err := c.checkQualifiedName(token, projectOf(next), name); err != nil {
+			return err
+		}
+	}
 	return nil
+}
+
+// checkQualifiedName returns a Forbidden error if a name in a project has a qualified form that another project owns. These forms resolve
+// on every network: with the alias eu-db-1, a job of shop would answer to shop-eu-db-1, which is a container of shop-eu.
+func (c *Cluster) checkQualifiedName(token api.Token, project, name string) error {
+	for _, form := range []string{name, project + jobSeparator + name, project + resourceSeparator + name} {
+		owner := c.projectByPrefix(token, form, anySeparator)
+		if hasProjectPrefix(form, project, anySeparator) && !slices.Contains(token.Projects, owner) {
+			return foreignNameError(token, form, owner)
+		}
+	}
+
+	// The service "tasks" of a project "db" would hide the tasks of every service "db".
+	if name == "tasks" {
+		for _, other := range c.currentSpecs() {
+			if !token.Has(*other) && answersTo(other, project) {
+				return foreignNameError(token, name+"."+project, projectOf(other))
+			}
+		}
+	}
+	return nil
+}
+
+func foreignNameError(token api.Token, name, owner string) error {
+	return api.Errorf(api.Forbidden, "the name %s belongs to project %s, but token %s is limited to %s",
+		name, owner, token.Name, projects(token)).WithHint("choose another name")
 }
 
 // checkDNSNamesOn returns a Forbidden error if one of the job's new DNS names on the network belongs to another project.
@@ -79,9 +122,10 @@ func dnsNames(job *api.Job) []string { return append(aliases(job), job.NameInPro
 // returns "" if the job may use the name. foreignJobs are the other projects' jobs on that network.
 func (c *Cluster) nameConflict(token api.Token, job *api.Job, name string, foreignJobs []*api.Job) string {
 	// Only aliases must be unique. Many projects have a service "web" or "app", and a proxy finds them by other names.
-	isAlias := name != job.NameInProject()
-	if isAlias {
-		if other := findByDNSName(foreignJobs, name); other != nil {
+	for _, other := range foreignJobs {
+		takesName := hasAlias(job, name) && (name == other.Name || slices.Contains(dnsNames(other), name))
+		takesAlias := hasAlias(other, name) && answersTo(other, name) && answersTo(job, name)
+		if takesName || takesAlias {
 			return "belongs to job " + other.Name
 		}
 	}
@@ -100,14 +144,9 @@ func (c *Cluster) nameConflict(token api.Token, job *api.Job, name string, forei
 	return ""
 }
 
-// findByDNSName returns the first job that answers to the name, or nil.
-func findByDNSName(jobs []*api.Job, name string) *api.Job {
-	for _, job := range jobs {
-		if name == job.Name || slices.Contains(dnsNames(job), name) {
-			return job
-		}
-	}
-	return nil
+// hasAlias reports whether the name is an alias of the job that differs from its service name.
+func hasAlias(job *api.Job, name string) bool {
+	return name != job.NameInProject() && slices.Contains(aliases(job), name)
 }
 
 // aliases returns the job's DNS names other than its service name, in lower case. A host name with a dot is omitted, because it resolves
@@ -120,55 +159,6 @@ func aliases(j *api.Job) (names []string) {
 		names = append(names, strings.ToLower(j.Hostname))
 	}
 	return names
-}
-
-// checkPorts returns a Forbidden error unless the token may publish every port that the next spec adds. The
-// current spec is nil for a new job.
-func (c *Cluster) checkPorts(token api.Token, current, next *api.Job) error {
-	for _, port := range next.Spec().Ports {
-		if current != nil && publishes(current, port) {
-			continue
-		}
-		if err := c.checkPort(token, port); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// publishes reports whether the job publishes the port in the same mode and on the same address.
-func publishes(job *api.Job, port api.Port) bool {
-	return slices.ContainsFunc(job.Ports, func(other api.Port) bool {
-		return other.Collides(port) && other.Mode == port.Mode && other.HostIP == port.HostIP
-	})
-}
-
-// checkPort returns a Forbidden error if the port would take traffic from orch itself or from another project.
-func (c *Cluster) checkPort(token api.Token, port api.Port) error {
-	if port.Ingress() {
-		return c.checkIngressPort(token, port)
-	}
-	if slices.Contains(c.OwnPorts, port.Published) {
-		return api.Errorf(api.Forbidden, "port %d is reserved for orch, so token %s cannot publish it", port.Published, token.Name).
-			WithHint("choose another port")
-	}
-	return nil
-}
-
-// checkIngressPort returns a Forbidden error if a running job of another project uses the ingress port as a host port.
-// Collisions with existing ingress ports are refused for all users, and are not checked here.
-func (c *Cluster) checkIngressPort(token api.Token, port api.Port) error {
-	for _, job := range c.Jobs {
-		spec := job.current()
-		if !job.Runs || token.Has(*spec) {
-			continue
-		}
-		if slices.ContainsFunc(spec.HostPorts(), port.Collides) {
-			return api.Errorf(api.Forbidden, "job %s already publishes host port %d, and token %s is limited to %s",
-				spec.Name, port.Published, token.Name, projects(token)).WithHint("choose another port")
-		}
-	}
-	return nil
 }
 
 // checkDomains returns a Forbidden error unless the token may use the names, certificates and options of the job's

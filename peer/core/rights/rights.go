@@ -9,6 +9,7 @@
 package rights
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -32,9 +33,10 @@ type Job struct {
 	// Versions has the current version first, and then those in which tasks still run or to which the job may roll
 	// back.
 	Versions          []*api.Job
-	HasUnknownVersion bool // a task may run in a version that Versions lacks
-	Runs              bool // the job wants tasks
-	Gone              bool // it was removed or recreated, and some of its tasks have not exited yet
+	Created           int64 // in Unix milliseconds; the oldest job gets a contested DNS name
+	HasUnknownVersion bool  // a task may run in a version that Versions lacks
+	Runs              bool  // the job wants tasks
+	Gone              bool  // it was removed or recreated, and some of its tasks have not exited yet
 }
 
 // Volume is a named volume as engines have it.
@@ -60,6 +62,14 @@ func (c *Cluster) checkCreate(token api.Token, spec *api.Job) error {
 	if err := c.checkJobName(token, spec.Name); err != nil {
 		return err
 	}
+
+	// A sidecar that waits for a job of this name would join the new job's network namespace.
+	if spec.NameInProject() == spec.Name {
+		joins := func(job *api.Job) bool { return job.NetworkOf() == spec.Name }
+		if err := c.checkUnshared(token, "the network of job "+spec.Name, joins); err != nil {
+			return err
+		}
+	}
 	return c.checkSpec(token, nil, spec)
 }
 
@@ -80,6 +90,16 @@ func (c *Cluster) checkUpdate(token api.Token, job *Job, next *api.Job) error {
 	if err := c.checkNoEscalation(token, job.Versions...); err != nil {
 		return withDeniedAction(err, "change job "+next.Name)
 	}
+
+	// When a running job joins an apart group, any member may have to leave its node.
+	joinsGroup := next.Apart != "" && next.Apart != current.Apart
+	for _, other := range c.currentSpecs() {
+		if joinsGroup && other.Apart == next.Apart && other.Project() == next.Project() {
+			if err := token.MayUse(*other); err != nil {
+				return withDeniedAction(err, "join the apart group of job "+other.Name+", which could move that job")
+			}
+		}
+	}
 	return c.checkSpec(token, current, next)
 }
 
@@ -95,10 +115,10 @@ func (c *Cluster) checkSpec(token api.Token, current, next *api.Job) error {
 	if err := c.checkDNSNames(token, current, next); err != nil {
 		return err
 	}
-	if err := c.checkPorts(token, current, next); err != nil {
+	if err := c.checkDomains(token, next); err != nil {
 		return err
 	}
-	if err := c.checkDomains(token, next); err != nil {
+	if err := c.checkPorts(token, current, next); err != nil {
 		return err
 	}
 	return checkPriority(token, current, next)
@@ -156,6 +176,52 @@ func (c *Cluster) CheckExec(token api.Token, job api.Job, task Job) error {
 	return withDeniedAction(c.checkNoEscalation(token, task.Versions...), "run a command in this task")
 }
 
+// CheckStart returns a Forbidden error if new tasks of an existing job would take a port or an alias that another project has come to
+// use since the job was stored.
+func (c *Cluster) CheckStart(token api.Token, spec *api.Job) error {
+	job := c.job(spec.Name)
+	if job != nil && !job.Runs {
+		for contest := range c.Contests(nil, spec) {
+			if contest.Displaces && hasAlias(contest.Holder, contest.Name) && !token.Has(*contest.Holder) {
+				return contest.refusal(token, spec)
+			}
+		}
+	}
+
+	for _, claim := range portClaimsOf(spec) {
+		// A running job already has the ports that are open on all nodes.
+		if claim.Ingress() && job != nil && job.Runs {
+			continue
+		}
+		claim.isStored = true
+		if err := c.checkPortClaim(token, claim); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckMove returns a Forbidden error unless the token may move all of the named jobs and volumes.
+func (c *Cluster) CheckMove(token api.Token, jobs, volumes []string) error {
+	for _, spec := range c.currentSpecs() {
+		if !slices.Contains(jobs, spec.Name) {
+			continue
+		}
+		if err := cmp.Or(token.MayHave(*spec), token.MayUse(*spec), c.checkHostExposure(token, spec)); err != nil {
+			return prefixed(err, "the move would include job "+spec.Name+": ")
+		}
+	}
+
+	for _, name := range volumes {
+		// A move can leave the data behind, so read access to another project's volume is not enough.
+		project := c.Volumes[name].Project
+		if project != "" && !slices.Contains(token.Projects, project) && !c.usedBy(token, writerOf(name)) {
+			return withDeniedAction(token.NotNamed("volume "+name), "move this task")
+		}
+	}
+	return nil
+}
+
 // CheckSetSecret returns a Forbidden error unless the token may change a secret's value. The value influences the jobs that use it, so the
 // token must also be permitted to create those jobs.
 func (c *Cluster) CheckSetSecret(token api.Token, name string) error {
@@ -210,9 +276,15 @@ func (c *Cluster) checkPrivileges(token api.Token, version *api.Job, howReached 
 		return prefixed(err, howReached)
 	}
 
-	networkOwner := c.job(version.NetworkOf())
-	if networkOwner != nil && networkOwner.HasUnknownVersion {
-		return unknownVersionError(token, version.NetworkOf())
+	for _, job := range c.Jobs {
+		if job.Gone || !job.HasUnknownVersion {
+			continue
+		}
+		other := job.current()
+		_, writable := mountsAnonymous(version, other)
+		if writable || version.NetworkOf() == other.Name {
+			return unknownVersionError(token, other.Name)
+		}
 	}
 	return nil
 }
@@ -255,7 +327,26 @@ func describeControl(job, other *api.Job, writableVolumes []string) string {
 			return fmt.Sprintf("job %s writes to volume %s, which %s mounts", job.Name, volume, other.Name)
 		}
 	}
+
+	if _, writable := mountsAnonymous(job, other); writable {
+		return fmt.Sprintf("job %s writes to the anonymous volumes of %s", job.Name, other.Name)
+	}
+	if mounts, _ := mountsAnonymous(other, job); mounts {
+		return fmt.Sprintf("job %s writes to its anonymous volumes, which %s mounts", job.Name, other.Name)
+	}
 	return ""
+}
+
+// mountsAnonymous reports whether the job mounts the owner's anonymous volumes, and whether it can write to them. Any job may have such
+// volumes, because its image can declare them.
+func mountsAnonymous(job, owner *api.Job) (mounts, writable bool) {
+	if job.Project() != owner.Project() {
+		return false, false // nodes ignore the labels across projects
+	}
+
+	sources := job.VolumesFrom()
+	writable = job.Labels[api.LabelPreStartOf] == owner.Name || slices.Contains(sources, api.VolumeSource{Job: owner.Name})
+	return writable || slices.Contains(sources, api.VolumeSource{Job: owner.Name, ReadOnly: true}), writable
 }
 
 // job returns the job of that name, or nil.

@@ -29,6 +29,27 @@ func (w *World) CheckExec(token api.Token, key record.SlotKey, epoch uint64) err
 	return w.Rights().CheckExec(token, job.Spec, versions)
 }
 
+// CheckMove returns a Forbidden error unless the token may move the task, and all tasks and volumes that have to follow it.
+func (w *World) CheckMove(token api.Token, key record.SlotKey) error {
+	if token.Role == api.AdminRole {
+		return nil
+	}
+
+	group := w.VolumeGroupOf(key)
+	var jobs []string
+	for _, slot := range group.Slots {
+		jobs = append(jobs, slot.Job)
+	}
+
+	isMoved := func(shared SharedSet) bool { return slices.Contains(group.Slots, shared.Owner) }
+	for _, job := range w.CurrentJobs() {
+		if slices.ContainsFunc(w.SharedAnonymous(job, job.Slot(0)), isMoved) {
+			jobs = append(jobs, job.Spec.Name)
+		}
+	}
+	return w.Rights().CheckMove(token, jobs, group.Volumes)
+}
+
 // templateHashesAt returns the template hashes of the slot's instances that have the given epoch.
 func templateHashesAt(task *record.Assignment, epoch uint64) []string {
 	var hashes []string

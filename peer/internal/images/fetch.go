@@ -1,6 +1,7 @@
 package images
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,8 +59,8 @@ func (i *Images) fetchImage(ctx context.Context, job string, spec runtime.Spec, 
 	if spec.Image == "" || spec.Pull == "always" {
 		return nil
 	}
-	if _, err := i.cfg.Engine.FindImage(ctx, spec.Image); !errors.Is(err, runtime.ErrNoImage) {
-		return err
+	if image, err := i.cfg.Engine.FindImage(ctx, spec.Image); !errors.Is(err, runtime.ErrNoImage) {
+		return cmp.Or(err, checkNameOfFiles(image, spec.Image))
 	}
 
 	nodes := i.cfg.Nodes(job)
@@ -77,6 +78,16 @@ func (i *Images) fetchImage(ctx context.Context, job string, spec runtime.Spec, 
 		}
 	}
 	return i.fetchMissing(ctx, job, spec, nodes, progress)
+}
+
+// checkNameOfFiles fails if a job refers to an uploaded directory by an image ID or another name. A token's right to a directory is
+// checked by its name, and every token can list the IDs.
+func checkNameOfFiles(image runtime.Image, name string) error {
+	isUpload := image.Arch == "" && len(image.Layers) == 1 && len(image.Digests) == 0
+	if isUpload && !strings.HasPrefix(name, api.FilesImage) {
+		return fmt.Errorf("image %s is an uploaded directory, which can be used only by its name %sHASH", name, api.FilesImage)
+	}
+	return nil
 }
 
 // fetchMissing gets an image that this node lacks, from a registry or from one of the nodes.
@@ -171,6 +182,10 @@ func nowhereError(job, image string, pullErr error) error {
 
 // fetchFromNodes is like [Images.Transfer], but never takes a tag from an image that was built or pulled here during the transfer.
 func (i *Images) fetchFromNodes(ctx context.Context, name string, from []Source, progress func(api.TaskState, string)) error {
+	if err := checkNameOfFiles(from[0].Image, name); err != nil {
+		return err
+	}
+
 	i.cfg.Log.WithField("image", name).WithField("from", i.cfg.NameOf(from[0].Node)).Info("copying an image from another node")
 	image, err := i.fetchOnce(ctx, from, func(detail string) { progress(api.Pulling, detail) })
 	if err != nil {

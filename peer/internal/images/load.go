@@ -27,6 +27,14 @@ func (i *Images) Load(ctx context.Context, load api.ImageLoad, archive io.Reader
 	if err != nil {
 		return err
 	}
+
+	// The hash of files omits their times and most owners, so a second upload must not replace what other projects mount.
+	if api.IsFilesImage(load.Image) {
+		if present, err := i.cfg.Engine.FindImage(ctx, load.Image); err == nil && !present.Incomplete {
+			return nil
+		}
+	}
+
 	localID, err := i.cfg.Engine.LoadImage(ctx, id, file.File)
 	if errors.Is(err, runtime.ErrOtherImage) {
 		return api.Errorf(api.Invalid, "%.300s", err).WithHint("to create the archive, run: docker save ID")

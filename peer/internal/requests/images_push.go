@@ -33,6 +33,10 @@ func (rq *Requests) PushImage(ctx context.Context, push api.ImagePush, each func
 		return err
 	}
 	image, err := d.FindImage(ctx, push.Image)
+	if err == nil && !rq.mayUseImage(ctx, push.Image) {
+		// All versions of orch deploy respond to this code by uploading the files.
+		return api.Errorf(api.ImageNotFound, "token %s has not uploaded %s", api.CallerOf(ctx).Name, push.Image)
+	}
 	if errors.Is(err, runtime.ErrNoImage) {
 		return api.Errorf(api.ImageNotFound, "node %s has no image %s", rq.cfg.Name, push.Image).
 			WithHint("build the image there, or connect to a node that has it; to copy it from another host, run: "+
@@ -102,7 +106,11 @@ func (rq *Requests) LoadImage(ctx context.Context, load api.ImageLoad, archive i
 	if state.DriverWith[runtime.ImageDriver](rq.state) == nil || rq.parts.Images == nil {
 		return api.Errorf(api.NotSupported, "node %s does not run containers", rq.cfg.Name).WithHint("connect to a node that runs containers")
 	}
-	return rq.parts.Images.Load(ctx, load, archive)
+	if err := rq.parts.Images.Load(ctx, load, archive); err != nil {
+		return err
+	}
+	rq.uploads.add(uploadBy(api.CallerOf(ctx), load.Image))
+	return nil
 }
 
 // nodesToPushTo returns the other nodes of those names, or all that are alive and can run containers.

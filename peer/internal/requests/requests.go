@@ -9,6 +9,7 @@ package requests
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/sirupsen/logrus"
 
@@ -43,12 +44,14 @@ type Requests struct {
 	log   logrus.FieldLogger // that of state
 	parts Parts
 
+	uploads      uploads
 	nextSecretMu sync.Mutex // held while the next secret of the cluster is read or written
 }
 
 // New returns the requests of the node with that state, and registers their RPC handlers.
 func New(s *state.State, parts Parts) *Requests {
 	rq := &Requests{state: s, cfg: &s.Config, log: s.Log, parts: parts}
+	rq.uploads.at = map[rpc.Upload]time.Time{}
 	rq.registerHandlers()
 	return rq
 }
@@ -69,6 +72,7 @@ func (rq *Requests) registerHandlers() {
 	rpc.Containers.HandleStream(e, rq.serveContainers)
 	rpc.Compose.HandleStream(e, rq.serveCompose)
 	rpc.PreparePath.Handle(e, rq.servePath)
+	rpc.FindUpload.Handle(e, rq.uploads.serve)
 	rpc.Pending.Handle(e, rq.servePending)
 	rpc.AuctionRecord.Handle(e, rq.serveAuctionRecord)
 	rpc.Auctions.Handle(e, rq.serveAuctions)

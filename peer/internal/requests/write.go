@@ -23,6 +23,9 @@ func (rq *Requests) Submit(ctx context.Context, spec api.Job, o api.WriteOptions
 	if err := spec.Validate(); err != nil {
 		return api.Written{}, err
 	}
+	if err := rq.checkUploads(ctx, spec); err != nil {
+		return api.Written{}, err
+	}
 	return rq.create(ctx, rq.withFound(ctx, change.Create(spec.Spec(), o), spec))
 }
 
@@ -42,6 +45,9 @@ func (rq *Requests) create(ctx context.Context, ch change.Change) (api.Written, 
 // Put creates a job or replaces its specification, see api.Service.
 func (rq *Requests) Put(ctx context.Context, spec api.Job, o api.WriteOptions) (api.Written, error) {
 	if err := spec.Validate(); err != nil {
+		return api.Written{}, err
+	}
+	if err := rq.checkUploads(ctx, spec); err != nil {
 		return api.Written{}, err
 	}
 	if err := rq.checkCertificates(ctx, spec, o); err != nil {

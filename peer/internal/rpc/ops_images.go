@@ -25,3 +25,17 @@ const (
 	StandbyDeclined StandbyOutcome = "declined" // the node lacks disk space, or cannot run the image
 	StandbyFailed   StandbyOutcome = "failed"
 )
+
+// FindUpload asks a node whether it has recently received an upload.
+var FindUpload = Op[Upload, UploadResponse]{name: "find upload", protocol: readProtocol}
+
+// An Upload is a directory that a deploy token has sent.
+type Upload struct {
+	Image    string `json:"image"`
+	Projects string `json:"projects"` // all of the token's, separated by commas, since an upload does not say which one it is for
+}
+
+// UploadResponse is the response of [FindUpload].
+type UploadResponse struct {
+	Found bool `json:"found"`
+}

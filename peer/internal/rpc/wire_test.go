@@ -133,6 +133,7 @@ func samples() []sample {
 			rpc.RebalanceResponse{Refusal: "no room"}),
 		of(rpc.Logs, rpc.LogsRequest{Job: "web", Incarnation: 7, Slot: 1, Epoch: 2, Options: api.LogOptions{Tail: -1, Follow: true}}, line),
 		of(rpc.RequestLog, rpc.RequestLogRequest{Names: map[string]string{"web": "shop"}}, line),
+		of(rpc.FindUpload, rpc.Upload{Image: "orch-files:1", Projects: "shop"}, rpc.UploadResponse{Found: true}),
 		of(rpc.FetchStandby, rpc.StandbyRequest{Job: "web", Hash: "h", Size: 9}, rpc.StandbyResponse{Outcome: rpc.StandbyFetched}),
 		of(rpc.GrepLogs, rpc.LogsRequest{Job: "web", Incarnation: 7, Slot: 1, Epoch: 2, Options: api.LogOptions{Grep: "up"}}, line),
 		of(rpc.CPUTimes, rpc.CPUTimesRequest{Containers: []string{"c1"}},
