@@ -55,6 +55,7 @@ var checklist = []struct {
 	{Accepted, ByScale | ByUpdate | ByRollback, Write.autoscaling},
 	{Accepted, ByRun | ByUpdate | ByDeploy, Write.unreachableTarget},
 	{Accepted, byAny &^ ByRemove, Write.twoWriters},
+	{Accepted, byAny &^ (ByRemove | ByStop), Write.takenNames},
 	{Accepted, ByRun | ByUpdate | ByRollback, Write.splitVolumes}, // a deploy plans where its volumes are
 
 	{Succeeded, ByRun, Write.anonymousVolumesOfRun},
