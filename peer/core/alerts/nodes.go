@@ -1,6 +1,7 @@
 package alerts
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -227,7 +228,8 @@ func closedPortAlerts(w *world.World, node *world.Node, closed ClosedPort, since
 	alert.Job = closed.Job
 	alert.Project = job.Spec.Project()
 	alert.Since = since
-	alert.Message = reason.New(reason.PortNotOpen, alert.Node, closed.Job, closed.Why).String()
+	why := cmp.Or(w.DescribePortHolder(node.ID, closed.Port), closed.Why)
+	alert.Message = reason.New(reason.PortNotOpen, alert.Node, closed.Job, why).String()
 	if job.HasDomainPort(closed.Port) {
 		alert.Command = reason.RunDomains
 	} else {

@@ -19,6 +19,7 @@ const (
 	ClockDiffers   Code = "the clock of node %s is off by about %s, so the node cannot create jobs: correct its clock"
 	KeyShared      Code = "another agent is using the key of node %s at %s: stop that agent, or make its host a separate node"
 	PortNotOpen    Code = "node %s cannot serve job %s: %s"
+	PortHeldByJob  Code = "job %s publishes host port %d on that node; stop that job, or give it another port"
 	TableGone      Code = "the cluster state of node %s was damaged or lost, and no other node has restored it"
 	TableRefuses   Code = "the cluster state of node %s is full, so changes were rejected: remove unused jobs"
 	Quarantines    Code = "node %s was down for a long time and has set aside jobs that are unknown to the other nodes: %s"

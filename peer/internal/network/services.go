@@ -107,6 +107,7 @@ func (n *Network) serveClosedPorts(_ context.Context, req rpc.PortsRequest) (res
 		}
 	}
 	for port, why := range n.mesh.Closed(ports) {
+		why = cmp.Or(n.state.View().DescribePortHolder(n.state.ID, port), why)
 		resp.Closed = append(resp.Closed, api.ClosedPort{Port: port, Node: n.state.ID, NodeName: n.cfg.Name, Reason: why})
 	}
 	return resp, nil
