@@ -19,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/gossip/transport/routes"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 const (
@@ -163,7 +164,7 @@ func (c *connector) step(now time.Time) (dial []string, dead, moved []peer.ID, w
 	defer c.mu.Unlock()
 	dead, moved = c.updateAddresses(alive)
 	dial, next := c.plan.step(now, alive, c.connected, rand.Float64())
-	wait = connectCheckInterval
+	wait = timing.OnGrid(connectCheckInterval)
 	if !next.IsZero() {
 		wait = min(wait, max(next.Sub(now), time.Millisecond))
 	}

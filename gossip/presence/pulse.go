@@ -22,6 +22,7 @@ const (
 	nearRoundTrip = 50 * time.Millisecond  // on longer paths, a second without packets is too common
 	missedAfter   = 200 * time.Millisecond // without a packet, before an unanswered keepalive counts
 	nudgeTime     = 700 * time.Millisecond // in which TCP sends a segment three times
+	idleLooks     = 10                     // an idle connection is read once in so many looks, for its slow keepalives
 )
 
 // PulseFunc returns the pulse of a connection, or nil if it has none.
@@ -101,6 +102,7 @@ type pulseWatch struct {
 	neighbours []*neighbour
 	roster     *roster // from which they were chosen
 	chosenAt   time.Time
+	looks      int
 
 	pulses   map[network.Conn]p2p.Pulse // a cache; nil for a connection without a pulse
 	lastMiss map[peer.ID]missedBeat     // the latest one of each member, while it lasts
@@ -119,6 +121,7 @@ func (w *pulseWatch) look(ctx context.Context) {
 		maps.DeleteFunc(w.lastMiss, func(_ peer.ID, b missedBeat) bool { return !b.lasts() })
 	}
 
+	w.looks++
 	for _, conn := range m.cfg.Host.Network().Conns() {
 		w.lookAt(ctx, conn, conn.RemotePeer())
 	}
@@ -135,7 +138,11 @@ func (w *pulseWatch) lookAt(ctx context.Context, conn network.Conn, node peer.ID
 		pulse = m.cfg.Pulse(conn)
 		w.pulses[conn] = pulse
 	}
-	if !hasMissed(pulse) || conn.IsClosed() {
+
+	// In a large cluster, reading every pulse would be a large part of an idle node's work.
+	isNeighbour := slices.ContainsFunc(w.neighbours, func(n *neighbour) bool { return n.conn == conn })
+	canWait := pulse != nil && pulse.IsIdle() && !isNeighbour && w.looks%idleLooks != 0
+	if canWait || !hasMissed(pulse) || conn.IsClosed() {
 		return
 	}
 
@@ -146,7 +153,6 @@ func (w *pulseWatch) lookAt(ctx context.Context, conn network.Conn, node peer.ID
 	}
 
 	// Across NAT, a full uplink often delays data, and heartbeats watch the connection.
-	isNeighbour := slices.ContainsFunc(w.neighbours, func(n *neighbour) bool { return n.conn == conn })
 	if !isNeighbour && m.CrossesNAT(mem.ID) {
 		return
 	}

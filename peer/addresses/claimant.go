@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/addresses"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 const (
@@ -82,7 +83,7 @@ func (c *claimant) end(how Ending) {
 
 func (c *claimant) run() {
 	defer close(c.ended)
-	looks := time.NewTicker(lookEvery)
+	looks := timing.NewTicker(lookEvery)
 	defer looks.Stop()
 	c.look()
 	for {
@@ -98,7 +99,7 @@ func (c *claimant) run() {
 			c.hear(p)
 		case <-due:
 			c.tick()
-		case <-looks.C:
+		case <-looks.C():
 			c.look()
 		case s := <-c.nodeStates:
 			if s != c.nodeState {

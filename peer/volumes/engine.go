@@ -38,7 +38,7 @@ func (m *Manager) watchEngine(ctx context.Context) {
 
 	for {
 		pause := m.compareIfDue(ctx, driver)
-		if !timing.Sleep(ctx, pause) {
+		if !timing.Sleep(ctx, timing.OnGrid(pause)) {
 			return
 		}
 	}

@@ -108,6 +108,7 @@ func New(cfg Config) (*Driver, error) {
 	d.engine = e
 	d.agentOOM = runtime.OwnOOMScoreAdj()
 	d.images = image.NewStore(e, d.credentials, cfg.Pulled, d.cfg.Log)
+	d.inventory.changed.TrustsSilence = true
 	d.fence = fence.New(cfg.FenceDir)
 	if cfg.FenceDir != "" {
 		if err := d.fence.Recover(); err != nil {

@@ -44,6 +44,8 @@ func (d *Driver) Start(ctx context.Context, spec runtime.Spec, progress func(api
 		d.inventory.changed.AddAll() // the start may have left a container whose ID is not known
 		return runtime.Container{}, fmt.Errorf("cannot start %.80s: %w", spec.Labels.Task(), err)
 	}
+
+	d.inventory.changed.Add(c.ID) // the engine's events may arrive after the next listing
 	return c, nil
 }
 

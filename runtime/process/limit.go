@@ -76,7 +76,7 @@ func (d *Driver) limitLogs(ctx context.Context) {
 			d.cfg.Log.WithError(err).Warn("cannot limit the logs of tasks, which may fill the disk")
 			warned = true
 		}
-		if !timing.Sleep(ctx, limitEvery) {
+		if !timing.Sleep(ctx, timing.OnGrid(limitEvery)) {
 			return
 		}
 	}

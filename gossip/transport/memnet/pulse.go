@@ -41,6 +41,12 @@ func (p pulse) Quicken() (restore func()) {
 	return func() { p.quickened.Store(false) }
 }
 
+func (p pulse) IsIdle() bool {
+	p.link.net.mu.Lock()
+	defer p.link.net.mu.Unlock()
+	return p.link.unackedAt[p.side].IsZero()
+}
+
 func (p pulse) Read() (p2p.PulseReading, bool) {
 	if p.isClosed() {
 		return p2p.PulseReading{}, false

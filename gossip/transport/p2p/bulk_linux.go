@@ -32,6 +32,9 @@ func SetBulkPriority(c syscall.Conn) {
 }
 
 func (s *socket) Write(b []byte) (n int, err error) {
+	s.writesBegun.Add(1)
+	defer s.writesEnded.Add(1)
+
 	if !s.bulk.Load() {
 		return s.tcpConn.Write(b)
 	}

@@ -17,6 +17,9 @@ import (
 type Pulse interface {
 	// Read returns the state of the connection, or false if it is closed.
 	Read() (PulseReading, bool)
+	// IsIdle reports whether the last reading found no answer outstanding, and nothing was written since. Then only a keepalive can go
+	// unanswered. Unlike Read, it makes no system call.
+	IsIdle() bool
 	// Quicken has the kernel send a keepalive after each idle second, until restore is called.
 	Quicken() (restore func())
 }

@@ -1,23 +1,31 @@
 package p2p
 
 import (
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-type tcpPulse struct{ raw syscall.RawConn }
+type tcpPulse struct{ *socket }
 
-func pulseOf(s *socket) Pulse { return tcpPulse{s.raw} }
+func pulseOf(s *socket) Pulse { return tcpPulse{s} }
+
+func (p tcpPulse) IsIdle() bool { return p.writesAcked.Load() == p.writesBegun.Load() }
 
 func (p tcpPulse) Read() (PulseReading, bool) {
+	acked := p.writesEnded.Load() // the bytes of later writes may be missing from the reading
+
 	var info *unix.TCPInfo
 	var failed error
 	err := p.raw.Control(func(fd uintptr) { info, failed = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO) })
 	if err != nil || failed != nil {
 		return PulseReading{}, false
 	}
+
+	if info.Unacked > 0 || info.Notsent_bytes > 0 || info.Probes > 0 {
+		acked = -1
+	}
+	p.writesAcked.Store(acked)
 
 	return PulseReading{
 		Quiet:      time.Duration(min(info.Last_ack_recv, info.Last_data_recv)) * time.Millisecond,

@@ -64,6 +64,10 @@ type socket struct {
 	raw     syscall.RawConn
 	bulk    atomic.Bool // the socket carries bulk traffic, see makeBulk
 
+	// Numbers of calls of Write, for [Pulse.IsIdle].
+	writesBegun, writesEnded atomic.Int64
+	writesAcked              atomic.Int64 // as of the last reading of the pulse; -1 if an answer was outstanding
+
 	writing   sync.Mutex // guards the field below
 	chunkLeft int        // bytes left in the current chunk, see chunkSize
 }

@@ -9,11 +9,13 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/exitae337/orchestergo/gossip/ipscope"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 const (
 	probeEvery  = 10 * time.Second // one path is probed without a reason, however many there are
+	lanTurns    = 6                // a sound path between private addresses rarely narrows, and takes part in one of so many turns
 	roundPause  = time.Second      // after each round of probes
 	maxChecks   = 16               // of paths at once
 	forgetAfter = time.Minute      // since the last dial to an address at which there is no member
@@ -24,12 +26,13 @@ const (
 func (d *Dialer) Watch(ctx context.Context, ports func() map[netip.Addr]uint16, afterRound func()) {
 	tick := timing.NewTicker(probeEvery)
 	defer tick.Stop()
-	for {
+	for turn := 1; ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C():
-			d.probeOldest()
+			d.probeOldest(turn%lanTurns == 0)
+			turn++
 		case <-d.wake:
 			d.checkAll(ctx, d.takeDue(ports()))
 			afterRound()
@@ -70,13 +73,14 @@ func (d *Dialer) probeSoon(p *path) {
 }
 
 // probeOldest has the path probed that has waited longest, of those that are in use or narrow.
-func (d *Dialer) probeOldest() {
+func (d *Dialer) probeOldest(includeLAN bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var oldest *path
-	for _, p := range d.paths {
+	for addr, p := range d.paths {
 		maps.DeleteFunc(p.sockets, func(c *net.TCPConn, _ mss) bool { return control(c, func(uintptr) {}) != nil })
-		matters := len(p.sockets) > 0 || p.fits < fullSize
+		isLAN := d.isPrivate && ipscope.IsPrivate(addr)
+		matters := len(p.sockets) > 0 && (includeLAN || !isLAN) || p.fits < fullSize
 		if matters && (oldest == nil || p.probed.Before(oldest.probed)) {
 			oldest = p
 		}

@@ -31,7 +31,7 @@ func (l *Loop) watchLeftovers(ctx context.Context) error {
 		// The jitter keeps the nodes on one host from all searching at the same time.
 		jitter := rand.N(reapEvery)
 		pause := reapEvery + jitter + reapShare*searchTime
-		if !timing.Sleep(ctx, pause) {
+		if !timing.Sleep(ctx, timing.OnGrid(pause)) {
 			return nil
 		}
 

@@ -24,6 +24,10 @@ const (
 // Set collects the IDs of changed containers. It is safe for concurrent use, and its zero value
 // asks for a full scan.
 type Set struct {
+	// TrustsSilence limits full scans to one a minute while nothing changes. It is for a driver whose
+	// engine reports every change. Set it before use.
+	TrustsSilence bool
+
 	mu        sync.Mutex
 	changed   map[string]bool // nil if a full scan is needed
 	scannedAt time.Time       // when the last full scan began
@@ -56,6 +60,9 @@ func (s *Set) Take(listed int) (ids []string, all bool) {
 	s.changed = map[string]bool{}
 
 	pause := min(time.Duration(listed/PerSecond)*time.Second, longestPause)
+	if s.TrustsSilence && len(changed) == 0 {
+		pause = longestPause
+	}
 	if changed == nil || len(changed) > mostChanged || time.Since(s.scannedAt) >= pause {
 		s.scannedAt = time.Now()
 		return nil, true

@@ -32,6 +32,10 @@ func TestTake(t *testing.T) {
 			{"few containers", func() {}, PerSecond - 1, nil, true},
 			{"many changes", addMany, 1000, nil, true},
 			{"lost changes", set.AddAll, 1000, nil, true},
+			{"a silent engine", func() { set.TrustsSilence = true; time.Sleep(59 * time.Second) }, 1, nil, false},
+			{"a minute of silence", func() { time.Sleep(time.Second) }, 1, nil, true},
+			{"an event among few containers", func() { set.Add("c") }, 1, nil, true},
+			{"lost events", set.AddAll, 1, nil, true},
 		} {
 			step.do()
 			if ids, all := set.Take(step.listed); !slices.Equal(ids, step.ids) || all != step.all {

@@ -68,7 +68,7 @@ func (c *Certifier) Run(ctx context.Context) error {
 					}
 				}
 			}
-			again = time.After(lookEvery)
+			again = time.After(timing.OnGrid(lookEvery))
 		}
 		wake := c.wake
 		if again != nil {
