@@ -25,7 +25,7 @@ func BenchmarkBesideRelease(b *testing.B) {
 	configs[lastRelease].BinaryOf = func(string) string { return program }
 	b.Run("Job", func(b *testing.B) { compareCosts(b, "run-p50-ms", latencies(b, configs)) })
 	b.Run("EightClients", func(b *testing.B) { compareCosts(b, "ms/job", timesPerJob(b, configs)) })
-	b.Run("Idle", func(b *testing.B) { compareCosts(b, "cpu-ms/agent", idleCosts(b, configs)) })
+	b.Run("Idle", func(b *testing.B) { compareCosts(b, "cpu-ms/agent", idleCosts(b, program)) })
 }
 
 // costs has the measurements of each side.
@@ -39,24 +39,26 @@ func compareCosts(b *testing.B, unit string, c costs) {
 	b.ReportMetric(ours/theirs, "ratio")
 }
 
-// startBoth starts a cluster of so many nodes for each side, with as many tasks.
-func startBoth(b *testing.B, nodes int, configs [bothBuilds]lab.Config) (ctx context.Context, labs [bothBuilds]*lab.Lab) {
-	ctx = deadline(b, 5*time.Minute)
-	for side, cfg := range configs {
-		_, labs[side] = newLab(b, cfg)
-		for range nodes { // one at a time, since fifty joins at once time out on two cores
-			_, err := labs[side].AddNode(ctx, cfg.Resources)
-			must(b, err)
-		}
-		must(b, labs[side].AwaitReady(ctx))
-		awaitActing(ctx, b, labs[side])
+// startWithTasks starts a cluster of so many nodes, with as many tasks.
+func startWithTasks(ctx context.Context, b *testing.B, nodes int, cfg lab.Config) *lab.Lab {
+	_, l := newLab(b, cfg)
+	for range nodes { // one at a time, since fifty joins at once time out on two cores
+		_, err := l.AddNode(ctx, cfg.Resources)
+		must(b, err)
 	}
-	return ctx, labs
+	must(b, l.AwaitReady(ctx))
+	awaitActing(ctx, b, l)
+	return l
 }
 
 // latencies measures how long single jobs take until they run.
 func latencies(b *testing.B, configs [bothBuilds]lab.Config) (c costs) {
-	ctx, labs := startBoth(b, 5, configs)
+	ctx := deadline(b, 5*time.Minute)
+	var labs [bothBuilds]*lab.Lab
+	for side, cfg := range configs {
+		labs[side] = startWithTasks(ctx, b, 5, cfg)
+	}
+
 	for b.Loop() {
 		for i := range 200 {
 			side := i / 10 % bothBuilds // in blocks, so that what follows a job slows its own side
@@ -84,22 +86,35 @@ func timesPerJob(b *testing.B, configs [bothBuilds]lab.Config) (c costs) {
 	return c
 }
 
-// idleCosts measures the processor time of an agent in idleWindow. The clusters have tasks, since agents sample their memory.
-func idleCosts(b *testing.B, configs [bothBuilds]lab.Config) (c costs) {
-	const nodes = 50
-	for side := range configs {
-		configs[side].Profile = "lan"
+// idleCosts measures the processor time of an agent in two minutes; shorter windows differ widely. Every other node of one cluster runs
+// the release, so both sides have the same age and traffic. The cluster has tasks, since agents sample their memory.
+func idleCosts(b *testing.B, release string) (c costs) {
+	const nodes, window = 50, 2 * time.Minute
+	programs := map[string]string{}
+	for i := lastRelease; i < nodes; i += bothBuilds {
+		programs[fmt.Sprint("n", i+1)] = release
 	}
-	ctx, labs := startBoth(b, nodes, configs)
+
+	cfg := roomy()
+	cfg.Profile = "lan"
+	cfg.BinaryOf = func(node string) string { return programs[node] }
+	ctx := deadline(b, 10*time.Minute)
+	l := startWithTasks(ctx, b, nodes, cfg)
 	must(b, lab.Throughout(ctx, idleAfter+nodes*scaleQuiet, func() error { return nil }))
+
+	var pids [bothBuilds][]int
+	for i, n := range l.Nodes() {
+		pids[i%bothBuilds] = append(pids[i%bothBuilds], n.PID())
+	}
+
 	for b.Loop() {
 		var before [bothBuilds]time.Duration
-		for side, l := range labs {
-			before[side] = usage(b, pidsOf(l)).CPU
+		for side := range pids {
+			before[side] = usage(b, pids[side]).CPU
 		}
-		must(b, lab.Throughout(ctx, idleWindow, func() error { return nil }))
-		for side, l := range labs {
-			c[side] = append(c[side], (usage(b, pidsOf(l)).CPU-before[side])/nodes)
+		must(b, lab.Throughout(ctx, window, func() error { return nil }))
+		for side := range pids {
+			c[side] = append(c[side], (usage(b, pids[side]).CPU-before[side])/(nodes/bothBuilds))
 		}
 	}
 	return c
