@@ -47,6 +47,10 @@ const retryFull = 2 * time.Second
 // If it cannot write, it says so, and goes on with the next events. If the disk is full, it tries the same ones again for as long
 // as l has them.
 func (j *Journal) Run(ctx context.Context, l *Log) error {
+	release := timing.NewTicker(time.Minute)
+	defer release.Stop()
+
+	var lastLost uint64 // the number of the last event that could not be written
 	for at := uint64(0); ; {
 		news, ending := l.news.wait(), ctx.Err() != nil
 		some, upto, ok := l.read(at, func(*api.Event) bool { return true })
@@ -60,6 +64,9 @@ func (j *Journal) Run(ctx context.Context, l *Log) error {
 			if disk.IsFull(err) && !ending {
 				timing.Sleep(ctx, retryFull)
 				continue
+			}
+			if err != nil {
+				lastLost = upto
 			}
 		}
 		var pause <-chan time.Time
@@ -76,6 +83,8 @@ func (j *Journal) Run(ctx context.Context, l *Log) error {
 		case <-ctx.Done():
 		case <-news:
 		case <-pause:
+		case <-release.C():
+			l.release(lastLost, at)
 		}
 	}
 }

@@ -34,6 +34,7 @@ func (j *Journal) read(after string, since time.Time, each func(api.Event) error
 			if !ok {
 				continue
 			}
+			begun = begun || strings.HasSuffix(after, ".0") && idBefore(idOf(text)) == after // a mark before the first event of a run
 			if !begun && after != "" {
 				begun = idOf(text) == after
 				continue

@@ -62,6 +62,50 @@ func TestEventsOfEarlierRuns(t *testing.T) {
 	})
 }
 
+// Old events leave memory only if no reader loses them by that.
+func TestOldEventsLeaveMemory(t *testing.T) {
+	const count = 1000
+	for name, tt := range map[string]struct {
+		brokenDisk, stalledReader bool
+		wantKept                  int
+	}{
+		"on disk":          {wantKept: 200},
+		"a broken disk":    {brokenDisk: true, wantKept: count},
+		"a stalled reader": {stalledReader: true, wantKept: count},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			dir := filepath.Join(t.TempDir(), "events")
+			if tt.brokenDisk {
+				testkit.Must(t, os.WriteFile(dir, nil, 0o600))
+			}
+
+			run(t, dir, "one", func(l *events.Log) {
+				go func() {
+					_ = l.Follow(t.Context(), api.EventFilter{Follow: true}, func(api.Event) error {
+						if tt.stalledReader {
+							<-t.Context().Done()
+						}
+						return nil
+					})
+				}()
+				time.Sleep(time.Second)
+				fill(l, count, "web")
+				time.Sleep(10 * time.Minute)
+
+				if got, _ := l.Size(); got != tt.wantKept {
+					t.Errorf("%s: got %d events in memory, want %d", name, got, tt.wantKept)
+				}
+				if got := len(read(t, l, api.EventFilter{After: "one.1"})); got != count-1 {
+					t.Errorf("%s: got %d events after the first, want %d", name, got, count-1)
+				}
+				if got := len(read(t, l, api.EventFilter{After: "one.0"})); got != count {
+					t.Errorf("%s: got %d events after the first mark, want %d", name, got, count)
+				}
+			})
+		})
+	}
+}
+
 // Who follows since some time gets the events on disk, then those in memory, and then new ones.
 func TestFollowingFromTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -3,8 +3,10 @@ package events
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -21,6 +23,10 @@ const (
 	eventBatch = 128              // events that a reader takes at a time
 	markEvery  = 15 * time.Second // a reader that gets no event for so long gets a mark
 	eventHead  = 256              // about how many bytes an event takes beside its texts
+
+	// An event that the journal has leaves memory at the age of releaseAfter, unless it is among the newest.
+	releaseAfter = 5 * time.Minute
+	newestKept   = 200
 )
 
 // A Log keeps the latest events of one run of a node in memory, and finds earlier ones in a journal. A
@@ -31,6 +37,7 @@ type Log struct {
 	started time.Time
 	journal *Journal // nil if there is none
 	news    waker
+	behind  atomic.Int32 // readers that are not waiting for news
 
 	mu    sync.Mutex  // guards the fields below
 	kept  []api.Event // oldest first
@@ -69,6 +76,27 @@ func (l *Log) Add(now time.Time, events ...api.Event) {
 	l.kept = l.kept[over:] // readers may still look at the rest of the array
 	l.mu.Unlock()
 	l.news.notify()
+}
+
+// release frees old events, given that the journal has all after number from, up to number to. It does nothing while a reader is behind,
+// since that reader would miss events.
+func (l *Log) release(from, to uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	oldest := l.last - uint64(len(l.kept))
+	if oldest < from || l.behind.Load() > 0 {
+		return
+	}
+
+	over := 0
+	for len(l.kept)-over > newestKept && oldest+uint64(over) < to && time.Since(l.kept[over].Seen) >= releaseAfter {
+		l.bytes -= eventSize(l.kept[over])
+		over++
+	}
+	if over > 0 {
+		l.kept = slices.Clone(l.kept[over:])
+	}
 }
 
 func eventSize(e api.Event) int {
@@ -186,6 +214,9 @@ func (l *Log) Follow(ctx context.Context, f api.EventFilter, each func(api.Event
 }
 
 func (l *Log) follow(ctx context.Context, f api.EventFilter, each func(api.Event) error) error {
+	l.behind.Add(1)
+	defer l.behind.Add(-1)
+
 	selects := selector(f)
 	at, begun, err := l.readJournal(f, selects, each)
 	if err != nil {
@@ -224,11 +255,21 @@ func (l *Log) follow(ctx context.Context, f api.EventFilter, each func(api.Event
 		if !f.Follow {
 			return nil
 		}
+
+		isQuiet := false
+		l.behind.Add(-1)
 		select {
 		case <-ctx.Done():
-			return ctx.Err()
 		case <-news:
 		case <-quiet.C:
+			isQuiet = true
+		}
+		l.behind.Add(1)
+
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if isQuiet {
 			if err := each(l.streamEvent(api.EventMark, at, "")); err != nil {
 				return err
 			}

@@ -219,6 +219,9 @@ func (t *Tracker) addUnservedEvents(w *world.World) {
 		}
 		out = append(out, t.builder.Returned(*s.vacancy, w.AssignmentOf(k), w.Now)...)
 		s.vacancy = nil
+		if len(s.attempts) == 0 && s.lost == nil {
+			delete(t.slots, k)
+		}
 		t.cfg.Revisions.Bump(k.Job)
 	}
 	slices.SortStableFunc(out, func(a, b api.Event) int {
