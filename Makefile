@@ -151,6 +151,7 @@ sim: ## run RUNS=1000 deterministic simulations with faults, starting at SEED=0
 
 bench: build ## run the benchmarks: recovery, up to 300 nodes, comparisons with a plain program and Swarm, a busy host, idle cost, the core
 	GOMEMLIMIT=13GiB go test ./peer -v -run '^TestLargeCluster$$' -timeout 3h -large.nodes 300
+	go test ./peer -v -run '^TestHeapOfRemovedJobs$$' -removed.jobs 900
 	ORCH_BIN='$(CURDIR)/bin/orch' go test -run '^$$' -bench . -timeout 3h ./...
 
 docs: ## regenerate the OpenAPI document and the references for commands, job fields, Compose keys and metrics

@@ -160,6 +160,10 @@ func (c *Core) StopFlows() {
 // task still has a record or an operation in progress.
 func (c *Core) forgetSlots() {
 	isGone := func(key record.SlotKey) bool {
+		if c.index.IsArchived(key.Job) {
+			return !c.Ledger.isBusy(key)
+		}
+
 		job := c.index.Job(key.Job)
 		if matchesIncarnation(job, key) && !job.Removed {
 			return false

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/deploys"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -130,6 +131,13 @@ func (h *housekeeper) followJobs(w *world.World) {
 
 	h.forgetRuns(w, histories)
 	h.publishValues(w, uses)
+
+	// The cursor's audit names each removed job sooner or later.
+	isQueued := func(spec *api.Job) bool { return capacity.ClassOf(spec) == capacity.ClassBatch }
+	archivedAny := h.index.Archive(names, w.Now, isQueued)
+	if archivedAny {
+		h.table.slotsStale = true
+	}
 }
 
 // detachedRuns returns the run histories of those named jobs that are unknown, removed or recreated.

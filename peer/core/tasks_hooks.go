@@ -76,7 +76,7 @@ func (t *Tasks) hooksOf(labels runtime.Labels) (postStart, preStop []api.Hook) {
 	}
 
 	// Fall back to the job's history, newest first.
-	for _, version := range slices.Backward(t.index.Versions.ByJob[labels.Job]) {
+	for _, version := range slices.Backward(t.index.VersionsOf(labels.Job)) {
 		if version.Incarnation() != labels.Incarnation {
 			continue
 		}

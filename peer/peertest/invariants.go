@@ -164,6 +164,9 @@ func (c *Cluster) checkFrozen() {
 	}
 }
 
+// ForgetStamps frees the stamps that the checks remember of each table, for tests that measure memory.
+func (c *Cluster) ForgetStamps() { clear(c.stamps) }
+
 // stamps returns the stamps of all records by key.
 func (a *Agent) stamps() map[string]gossip.Stamp {
 	out := map[string]gossip.Stamp{}

@@ -70,6 +70,10 @@ func serviceReservations(w *world.World) map[api.NodeID]api.Resources {
 // isQueueProgressing reports whether a batch task has started or exited recently.
 func isQueueProgressing(w *world.World) bool {
 	var lastProgress time.Time
+	for _, past := range w.Index.PastBatches() {
+		lastProgress = latest(lastProgress, time.UnixMilli(max(past.LastStart, past.LastEnd)))
+	}
+
 	timeout := placeGrace
 	for name, job := range w.Index.Jobs.All() {
 		if !job.Lifecycle().Batch {

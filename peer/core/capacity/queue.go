@@ -323,6 +323,12 @@ type projectLoad struct {
 
 // addBatchLoads fills in each listed project's load: the resources reserved by its live batch tasks, and when it last started one.
 func (r QueueRules) addBatchLoads(loads map[string]*projectLoad) {
+	for _, past := range r.index.PastBatches() {
+		if load := loads[past.Project]; load != nil && past.Queued {
+			load.lastStart = max(load.lastStart, past.LastStart)
+		}
+	}
+
 	for name, tasks := range r.index.Slots.All() {
 		job := r.index.Job(name)
 		if job == nil || ClassOf(&job.Spec) != ClassBatch {

@@ -15,8 +15,13 @@ import (
 // Index is one node's replicated table in decoded form. It follows the table record by record; applying a record twice, or an old
 // one late, changes nothing. Only its methods may write to the maps of records.
 type Index struct {
-	// Jobs has the jobs by name, including tombstones.
+	// Jobs has the jobs by name, including tombstones. Only Get finds archived jobs, here and in Slots. See [Index.Archive].
 	Jobs Map[*record.Job]
+	// archive has the archived jobs by name, and archivedKeys their names by idempotency key.
+	archive      Map[*archivedJob]
+	archivedKeys map[string]string
+	// dictionary is the JSON of the first archived job. Deflating with it saves the field names and node IDs in all others.
+	dictionary []byte
 	// byFeature has the jobs with each [Feature].
 	byFeature []Map[*record.Job]
 	// byValue has the names of jobs under each of their values, see [Lookup].
@@ -160,6 +165,7 @@ func New(self api.NodeID, started time.Time, zones record.Zones, log logrus.Fiel
 		started:               started,
 		zones:                 zones,
 		byFeature:             make([]Map[*record.Job], len(featureTests)),
+		archivedKeys:          map[string]string{},
 		Sidecars:              map[string][]string{},
 		UnreadableJobs:        map[string]UnreadableJob{},
 		LocalSlots:            map[record.SlotKey]*record.Assignment{},

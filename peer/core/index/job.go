@@ -39,8 +39,12 @@ func (x *Index) WasApplied(name string, request record.UsedKey) (bool, error) {
 		return true, nil
 	}
 
+	changedJob := x.archivedKeys[request.Key]
 	if jobs := x.findAll(byIdempotencyKey, request.Key); len(jobs) > 0 {
-		return false, api.Errorf(api.KeyReused, "the idempotency key was used for another request, which changed job %s", jobs[0].Spec.Name).
+		changedJob = jobs[0].Spec.Name
+	}
+	if changedJob != "" {
+		return false, api.Errorf(api.KeyReused, "the idempotency key was used for another request, which changed job %s", changedJob).
 			WithHint("use a new key for each request, and reuse a key only for retries")
 	}
 	return false, nil
@@ -89,6 +93,7 @@ func (x *Index) applyJob(r gossip.Record, _ time.Time) (changed bool, err error)
 	if !x.isNewerJobRecord(name, r.Stamp) {
 		return false, nil
 	}
+	x.unarchive(name)
 
 	// Invalidate cached resource sums, which depend on the specs of jobs with tasks.
 	if len(x.Slots.Get(name)) > 0 {
@@ -154,6 +159,8 @@ func (x *Index) setReadableJob(name string, j *record.Job) {
 // SetJob replaces the named job, or deletes it if given nil, and updates what the index derives from
 // jobs. It ignores stamps, so other packages call it only in tests.
 func (x *Index) SetJob(name string, job *record.Job) {
+	x.unarchive(name)
+
 	// Reservations depend on the job's spec, so release them now and add them back after the change.
 	x.releaseJob(name)
 	defer x.reserveJob(name)

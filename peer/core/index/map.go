@@ -11,6 +11,9 @@ import (
 // A Map may be written while it is being iterated.
 type Map[V any] struct {
 	tree *iradix.Tree // nil until the first write
+
+	// fallback, if set, gives Get the values of missing keys. It is a pointer so that Maps can be compared.
+	fallback *func(key string) V
 }
 
 // MapOf returns a Map with the entries of a built-in map.
@@ -29,6 +32,9 @@ func (m Map[V]) Get(key string) (value V) {
 		if found, ok := stored.(*mapEntry[V]); ok {
 			return found.value
 		}
+	}
+	if m.fallback != nil {
+		return (*m.fallback)(key)
 	}
 	return value
 }

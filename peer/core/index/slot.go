@@ -74,6 +74,7 @@ func (x *Index) applySlot(r gossip.Record, receivedAt time.Time) (changed bool, 
 
 // setSlot replaces a slot's assignment, or deletes it if given nil. It keeps LocalSlots, Displaced and Reserved up to date.
 func (x *Index) setSlot(key record.SlotKey, task *record.Assignment) {
+	x.unarchive(key.Job)
 	old := x.Slots.Get(key.Job)[key]
 	x.updateSlotCounts(key.Job, old, task)
 	if x.Bug != planted.MissesSlotChanges {

@@ -129,7 +129,7 @@ func matchesVersion(ref string, version index.Version) bool {
 // versionsOf lists the known versions of a job, newest first, given its current record.
 func versionsOf(w *world.World, current *record.Job) []index.Version {
 	versions := []index.Version{{Job: current}}
-	for _, version := range w.Index.Versions.ByJob[current.Spec.Name] {
+	for _, version := range w.Index.VersionsOf(current.Spec.Name) {
 		if version.ETag != current.ETag {
 			versions = append(versions, version)
 		}

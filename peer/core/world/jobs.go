@@ -14,7 +14,7 @@ import (
 // CurrentJobs lists the jobs that are not removed, sorted by name.
 func (w *World) CurrentJobs() []*record.Job { return w.Index.SortedJobs() }
 
-// AllJobs lists all jobs in the table, removed ones too, sorted by name.
+// AllJobs lists all jobs in the table, sorted by name. It includes removed jobs until the index archives them.
 func (w *World) AllJobs() []*record.Job {
 	return slices.Collect(w.Index.Jobs.Values())
 }

@@ -49,6 +49,12 @@ func (s *State) ExplainJobs(ctx context.Context, jobs []api.Job) {
 // Tasks lists tasks, see api.Service.
 func (s *State) Tasks(ctx context.Context, f api.TaskFilter) ([]api.Task, error) {
 	w := s.View()
+	if f.All && f.Job == "" {
+		whole := *w
+		whole.Index = w.Index.WithArchived()
+		w = &whole
+	}
+
 	jobs, err := jobsFor(w, f)
 	if err != nil {
 		return nil, err
