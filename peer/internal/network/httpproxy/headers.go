@@ -10,12 +10,12 @@ import (
 	"strings"
 )
 
-// isAboutClient reports whether servers may take a header for the word of a proxy. Some read an underscore as a hyphen.
+// isAboutClient reports whether servers may take a header for the word of a proxy, in any spelling; see looseKey.
 func isAboutClient(key string) bool {
 	if key == "" || !strings.ContainsRune("XxFfPp", rune(key[0])) {
 		return false
 	}
-	key = strings.ReplaceAll(strings.ToLower(key), "_", "-")
+	key = looseKey(key)
 	return strings.HasPrefix(key, "x-forwarded") || key == "x-real-ip" || key == "forwarded" || key == "proxy"
 }
 
@@ -57,7 +57,8 @@ func rewrite(r *httputil.ProxyRequest) {
 // describe replaces the headers about the client in h with what is known of c, which has asked for that host.
 func (c client) describe(h http.Header, host string) {
 	for key := range h {
-		if isAboutClient(key) && (!c.proxied || strings.Contains(key, "_")) {
+		// A trusted proxy writes hyphens, and may have passed on other spellings from its client.
+		if isAboutClient(key) && (!c.proxied || !strings.EqualFold(key, looseKey(key))) {
 			delete(h, key)
 		}
 	}

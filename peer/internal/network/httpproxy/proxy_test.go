@@ -244,6 +244,7 @@ func TestClientsForgeNoHeaders(t *testing.T) {
 		})
 		r.set(Site{"shop.test", false, []Route{to("", "web")}})
 		forged := []string{"X-Forwarded-For", "6.6.6.6, 198.51.100.7, 10.0.0.2", "X-Real-Ip", "6.6.6.6", "X_Forwarded_For", "6.6.6.6",
+			"X.Forwarded.For", "6.6.6.6", "X-Forwarded.Host", "evil", "X.Real.IP", "6.6.6.6", "x~forwarded+proto", "http",
 			"Forwarded", "for=6.6.6.6", "X-Forwarded-Port", "1", "X-Forwarded-Host", "evil", "X-Forwarded-Proto", "https",
 			"X-Forwarded-User", "admin", "Connection", "X-Real-Ip, X-Forwarded-For"}
 		const rest = " X-Forwarded-Host:[shop.test] X-Forwarded-Port:[443] X-Forwarded-Proto:[https]"
