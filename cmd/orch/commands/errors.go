@@ -46,7 +46,7 @@ func report(ctx context.Context, env *console.Env, cmd *cobra.Command, err error
 func printError(env *console.Env, cmd *cobra.Command, err error) {
 	if wantsJSON(cmd) {
 		if b, failed := rest.ProblemJSON(exit.Problem(err)); failed == nil {
-			output.Verbatim(env.Stderr, string(b)+"\n")
+			output.Verbatim(env.Stderr, string(output.CleanJSON(b))+"\n")
 			return
 		}
 	}

@@ -111,7 +111,7 @@ func (e *explainCommand) printJSON(ctx context.Context, c console.Client, name s
 	}
 	body, err := c.Raw(ctx, path)
 	if err == nil {
-		_, err = e.env.Stdout.Write(body)
+		_, err = e.env.Stdout.Write(output.CleanJSON(body))
 	}
 	return err
 }

@@ -70,17 +70,21 @@ func All[T any](values []T) (List[T], error) {
 // Encode returns v as the API would send it: JSON on one line, with a newline at its end.
 func Encode(v any) ([]byte, error) {
 	var b bytes.Buffer
-	if err := PrintJSON(&b, v); err != nil {
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(false)
+	if err := enc.Encode(v); err != nil {
 		return nil, fmt.Errorf("cannot print as JSON: %w", err)
 	}
-	return b.Bytes(), nil
+	return CleanJSON(b.Bytes()), nil
 }
 
 // PrintJSON writes v to w as JSON on one line, without escaping HTML.
 func PrintJSON(w io.Writer, v any) error {
-	enc := json.NewEncoder(w)
-	enc.SetEscapeHTML(false)
-	return enc.Encode(v)
+	line, err := Encode(v)
+	if err == nil {
+		_, err = w.Write(line)
+	}
+	return err
 }
 
 // JSON returns what -o json prints for l: its Body, or else its items as an array.

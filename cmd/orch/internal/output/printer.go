@@ -81,7 +81,7 @@ func (p Printer[T]) key(v T) string {
 func (p Printer[T]) Print(w io.Writer, o Options, l List[T]) error {
 	switch o.Format {
 	case "json":
-		_, err := w.Write(l.JSON())
+		_, err := w.Write(CleanJSON(l.JSON()))
 		return err
 	case "csv":
 		return p.csv(w, l, true)
@@ -91,7 +91,7 @@ func (p Printer[T]) Print(w io.Writer, o Options, l List[T]) error {
 		return printTemplate(w, o.Template, l)
 	}
 	for _, item := range l.Items {
-		line := string(item.Raw)
+		line := string(CleanJSON(item.Raw))
 		if o.Format == "name" {
 			line = Clean(p.Name(item.Value))
 		}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf16"
 
 	"github.com/exitae337/orchestergo/api/wording"
 )
@@ -16,15 +17,12 @@ import (
 // Clean makes s safe to print. Characters that could move a terminal's cursor,
 // change its colours or reverse the text are shown as escapes.
 func Clean(s string) string {
-	unsafe := func(r rune) bool {
-		return unicode.IsControl(r) || r == unicode.ReplacementChar || unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp)
-	}
-	if !strings.ContainsFunc(s, unsafe) {
+	if !strings.ContainsFunc(s, isUnsafe) {
 		return s
 	}
 	var b strings.Builder
 	for _, r := range s {
-		if unsafe(r) && r != unicode.ReplacementChar {
+		if isUnsafe(r) && r != unicode.ReplacementChar {
 			q := strconv.QuoteRuneToASCII(r)
 			b.WriteString(q[1 : len(q)-1])
 		} else {
@@ -32,6 +30,25 @@ func Clean(s string) string {
 		}
 	}
 	return b.String()
+}
+
+func isUnsafe(r rune) bool {
+	return unicode.IsControl(r) || r == unicode.ReplacementChar || unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp)
+}
+
+// CleanJSON is [Clean] for JSON, which itself escapes only the characters below the space. The result decodes to the same values.
+func CleanJSON(text []byte) []byte {
+	clean := make([]byte, 0, len(text))
+	for _, r := range string(text) {
+		if r <= '~' || !isUnsafe(r) {
+			clean = append(clean, string(r)...)
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			clean = fmt.Appendf(clean, `\u%04x`, unit)
+		}
+	}
+	return clean
 }
 
 // CleanMessage is [Clean] for text that may include a message from a node. It also replaces outdated phrases.
