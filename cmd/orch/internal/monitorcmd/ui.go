@@ -19,11 +19,11 @@ import (
 )
 
 type uiCommand struct {
-	hasToken bool // the requests of the command have a token
-	hasRole  bool // that token has a role, which the browser gets also where the API needs no token
-	env      *console.Env
-	url      string
-	print    bool
+	hasToken  bool   // the requests of the command have a token
+	roleToken string // that token if it has a role, which the browser gets also where the API needs no token
+	env       *console.Env
+	url       string
+	print     bool
 }
 
 // NewUICommand returns the command orch ui.
@@ -49,7 +49,7 @@ until Ctrl-C.`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			u.hasToken = cli.SendsToken(env, cmd)
-			u.hasRole = sendsRoleToken(env, cmd)
+			u.roleToken = roleTokenOf(env, cmd)
 			return cli.WithClient(env, cmd, u.run)
 		},
 	}
@@ -87,8 +87,8 @@ func (u *uiCommand) run(ctx context.Context, c console.Client) error {
 		return fmt.Errorf("cannot open the dashboard: %w", err)
 	}
 	if (strings.HasPrefix(node.Address(), "unix://") || console.OverSSH(c)) && u.url == "" {
-		// The browser gets the rights of the token, in a session with this node.
-		if u.hasRole || console.OverSSH(c) && u.hasToken {
+		// The browser gets the rights of the admin token in a session with this node. The proxy itself sends a token with a role.
+		if u.roleToken == "" && console.OverSSH(c) && u.hasToken {
 			return u.proxy(ctx, node, "#"+code.Token)
 		}
 		return u.proxy(ctx, failoverDialer{node}, "")
@@ -98,18 +98,21 @@ func (u *uiCommand) run(ctx context.Context, c console.Client) error {
 		at = "http://" + at
 	}
 	at = strings.TrimSuffix(at, "/") + "/"
-	if u.url != "" || u.hasRole || needsToken(short, node.Address()) {
+	if u.url != "" || u.roleToken != "" || needsToken(short, node.Address()) {
 		at += "#" + code.Token
 	}
 	u.open(at)
 	return nil
 }
 
-// sendsRoleToken reports whether the requests of cmd have a token that orch api-token has made.
-func sendsRoleToken(env *console.Env, cmd *cobra.Command) bool {
+// roleTokenOf returns the token that cmd sends if orch api-token has made it, and otherwise "".
+func roleTokenOf(env *console.Env, cmd *cobra.Command) string {
 	target, _ := cli.FindTarget(env, cmd) // making the client reports both errors
 	token, _ := target.Token(env)
-	return strings.HasPrefix(token, api.TokenPrefix)
+	if !strings.HasPrefix(token, api.TokenPrefix) {
+		return ""
+	}
+	return token
 }
 
 // needsToken reports whether the API at an address refuses requests without a token.

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httputil"
+	"net/url"
 	"strings"
 	"time"
 
@@ -23,7 +24,7 @@ func (u *uiCommand) proxy(ctx context.Context, node console.APIDialer, fragment 
 		return fmt.Errorf("cannot open the dashboard: %w", err)
 	}
 	secret := "/" + rand.Text()
-	s := &http.Server{Handler: http.StripPrefix(secret, toNode(node)), ReadHeaderTimeout: 10 * time.Second}
+	s := &http.Server{Handler: onlyOwnPage(http.StripPrefix(secret, toNode(node, u.roleToken))), ReadHeaderTimeout: 10 * time.Second}
 	defer context.AfterFunc(ctx, func() { _ = s.Close() })() // it only ends connections
 	u.env.Report().Notef("Serving the dashboard. Press Ctrl-C to stop.")
 	u.open("http://" + l.Addr().String() + secret + "/" + fragment)
@@ -33,10 +34,27 @@ func (u *uiCommand) proxy(ctx context.Context, node console.APIDialer, fragment 
 	return nil
 }
 
-// toNode returns a reverse proxy to the API of node.
-func toNode(node console.APIDialer) http.Handler {
+// onlyOwnPage rejects requests from other sites' pages. The node cannot do so: it accepts any Host on its socket, and any Origin with a
+// token. The port is not checked, since a tunnel may change it.
+func onlyOwnPage(next http.Handler) http.Handler {
+	return http.NewCrossOriginProtection().Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		host := (&url.URL{Host: r.Host}).Hostname()
+		if host != "localhost" && !net.ParseIP(host).IsLoopback() {
+			http.Error(w, "this host name is not allowed: use localhost or 127.0.0.1", http.StatusMisdirectedRequest)
+			return
+		}
+		next.ServeHTTP(w, r)
+	}))
+}
+
+// toNode returns a reverse proxy to the API of node. A token replaces whatever the browser sends, because the node may treat a request
+// without a valid token as an admin's.
+func toNode(node console.APIDialer, token string) http.Handler {
 	return &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
+			if token != "" {
+				r.Out.Header.Set("Authorization", "Bearer "+token)
+			}
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", "localhost"
 			if !strings.HasPrefix(r.Out.URL.Path, "/") {
 				r.Out.URL.Path = "/" + r.Out.URL.Path

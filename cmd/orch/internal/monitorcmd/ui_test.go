@@ -2,6 +2,7 @@ package monitorcmd_test
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -81,6 +82,55 @@ func TestUIOfASocket(t *testing.T) {
 	cancel()
 	if err := <-ended; err != nil {
 		t.Errorf("after Ctrl-C: %v", err)
+	}
+}
+
+// The socket treats a client without a token as an admin, but the proxy keeps the browser to the command's token.
+func TestUIGrantsNoMoreThanItsToken(t *testing.T) {
+	const token = api.TokenPrefix + "READ"
+	socket := filepath.Join(t.TempDir(), "api")
+	l, err := net.Listen("unix", socket)
+	testkit.Must(t, err)
+	s := rest.NewServer(rest.Config{
+		Service: clitest.ExampleCluster(), View: func() api.View { return api.View{} }, Log: testkit.Quiet(),
+		Tokens: func(value string) (api.Token, bool) {
+			return api.Token{Name: "viewer", Role: api.ReadRole}, value == token
+		},
+	}).HTTP()
+	go func() { _ = s.Serve(l) }()
+	t.Cleanup(func() { _ = s.Close() })
+
+	at := make(lines, 10)
+	env := clitest.NewEnv(map[string]string{"ORCH_API": "unix://" + socket, "ORCH_TOKEN": token})
+	env.Stdout = at
+	cmd := monitorcmd.NewUICommand(env)
+	cmd.SetArgs([]string{})
+	go func() { at <- fmt.Sprint(cmd.ExecuteContext(t.Context())) }()
+	page := strings.TrimSpace(<-at)
+
+	for _, test := range []struct {
+		method, path, header, value string
+		want                        int
+	}{
+		{"GET", "v1/jobs", "Accept", "*/*", 200},
+		{"GET", "v1/jobs", "Host", "localhost:8000", 200},
+		{"GET", "v1/jobs", "Host", "other.example", 421},
+		{"GET", "v1/tokens", "Accept", "*/*", 403},
+		{"GET", "v1/tokens", "Authorization", "Bearer other", 403},
+		{"GET", "v1/tokens", "Connection", "Authorization", 403},
+		{"POST", "v1/session/code", "Sec-Fetch-Site", "same-origin", 200},
+		{"POST", "v1/session/code", "Origin", "http://other.example", 403},
+	} {
+		req, err := http.NewRequest(test.method, page+test.path, nil)
+		testkit.Must(t, err)
+		req.Header.Set(test.header, test.value)
+		req.Host = req.Header.Get("Host")
+		res, err := http.DefaultClient.Do(req)
+		testkit.Must(t, err)
+		testkit.Must(t, res.Body.Close())
+		if res.StatusCode != test.want {
+			t.Errorf("%s %s with %s: %s: got %d, want %d", test.method, test.path, test.header, test.value, res.StatusCode, test.want)
+		}
 	}
 }
 
