@@ -185,7 +185,8 @@ func describe(t *testing.T) object {
 		"components": object{
 			"schemas": s.named, "responses": problems, "headers": headers(),
 			"securitySchemes": object{"token": object{"type": "http", "scheme": "bearer",
-				"description": "not required on loopback; to print the token, run on a node: orch token --api"}},
+				"description": "not required on loopback; to print the token, run on a node: orch token --api. " +
+					"Each operation lists its roles in x-roles. A deploy token can change only its own projects, and read only their logs"}},
 		},
 	}
 }
@@ -195,6 +196,7 @@ func operation(t *testing.T, s schemas, rt rest.Route) object {
 	t.Helper()
 	codes := slices.Concat(always, rt.Fails)
 	o := object{"operationId": rt.ID, "summary": rt.About, "parameters": parametersOf(t, rt)}
+	o["x-roles"], o["description"] = rt.Roles, describeRoles(rt)
 	if rt.In != nil {
 		body := s.of(reflect.TypeOf(rt.In), true)
 		if ref, ok := body["$ref"].(string); ok && rt.Example != "" {
@@ -222,6 +224,36 @@ func operation(t *testing.T, s schemas, rt rest.Route) object {
 	}
 	o["responses"], o["x-codes"] = responses, codes
 	return o
+}
+
+// describeRoles says who may use a route, for the viewers that hide x-roles.
+func describeRoles(rt rest.Route) string {
+	if rt.Path == "/healthz" {
+		return "Requires no token."
+	}
+	var names []string
+	for _, role := range rt.Roles {
+		names = append(names, string(role))
+	}
+	return "Roles: " + strings.Join(names, ", ") + "."
+}
+
+// TestDescribedRoles checks that the server refuses the roles that the document leaves out.
+func TestDescribedRoles(t *testing.T) {
+	srv := serve(t, projects(), withTokens)
+	described := map[string]string{}
+	for _, rt := range rest.Routes() {
+		described[rt.ID] = describeRoles(rt)
+		for value, token := range tokens {
+			if !slices.Contains(rt.Roles, token.Role) && rt.Path != "/healthz" {
+				status, _ := askWith(t, srv.URL, rt.Method, wildcard.ReplaceAllString(pathOf(rt), "shop-web"), "", value)
+				equal(t, rt.ID+" as "+token.Name, status, http.StatusForbidden)
+			}
+		}
+	}
+	equal(t, "listJobs", described["listJobs"], "Roles: read, deploy, admin.")
+	equal(t, "putJob", described["putJob"], "Roles: deploy, admin.")
+	equal(t, "createToken", described["createToken"], "Roles: admin.")
 }
 
 var wildcard = regexp.MustCompile(`\{(\w+)\}`)

@@ -1,6 +1,10 @@
 package rest
 
-import "github.com/exitae337/orchestergo/api"
+import (
+	"reflect"
+
+	"github.com/exitae337/orchestergo/api"
+)
 
 // A Route is a route, with exported fields.
 type Route struct {
@@ -15,6 +19,7 @@ type Route struct {
 	Fails                   []api.Code  // besides those that every request can get
 	Example                 string      // of the body
 	Parameters              []Parameter // of the query
+	Roles                   []api.Role  // that may use the route, at least for some objects
 }
 
 // Routes returns all routes.
@@ -22,7 +27,7 @@ func Routes() []Route {
 	var list []Route
 	for _, rt := range routes() {
 		list = append(list, Route{rt.id, rt.method, rt.path, rt.about, rt.queryNames(), rt.mediaTypes(),
-			rt.in, rt.optional, rt.archive, rt.out, rt.status, rt.write, rt.fails, rt.example, exported(rt.query...)})
+			rt.in, rt.optional, rt.archive, rt.out, rt.status, rt.write, rt.fails, rt.example, exported(rt.query...), rolesOf(rt)})
 	}
 	return list
 }
@@ -67,3 +72,18 @@ func Rights() (ids []string) {
 	}
 	return ids
 }
+
+// rolesOf returns the roles that rt does not always refuse.
+func rolesOf(rt route) (roles []api.Role) {
+	allows := func(r rule) bool { return r != nil && reflect.ValueOf(r).Pointer() != reflect.ValueOf(no).Pointer() }
+	if allows(rt.rights.read) {
+		roles = append(roles, api.ReadRole)
+	}
+	if allows(rt.rights.deploy) {
+		roles = append(roles, api.DeployRole)
+	}
+	return append(roles, api.AdminRole)
+}
+
+// Decode decodes a request body.
+func Decode(body []byte, v any) error { return decode(body, v) }
