@@ -171,7 +171,7 @@ func (j Job) validateHostNamespaces(bad *fieldErrors) {
 		at := fmt.Sprintf("host_namespaces/%d", i)
 		if !slices.Contains([]string{"ipc", "network", "pid"}, name) {
 			bad.add(at, "%.40q must be one of ipc, network, pid", name)
-		} else if slices.Contains(j.HostNamespaces[:i], name) {
+		} else if !bad.isFull() && slices.Contains(j.HostNamespaces[:i], name) {
 			bad.add(at, "%s is given twice", name)
 		}
 	}

@@ -81,17 +81,37 @@ func (j Job) Spec() Job {
 // problems in the specification.
 func (j Job) Validate() error {
 	spec := j.Spec()
+	if size := textSize(reflect.ValueOf(spec)); size > 2*MaxJobSize { // encoding can make text six times as long
+		return Errorf(TooLarge, "the job is over %d bytes; the limit is %d", size, MaxJobSize)
+	}
 	if b, err := json.Marshal(spec); err == nil && len(b) > MaxJobSize {
 		return Errorf(TooLarge, "the job is %d bytes; the limit is %d", len(b), MaxJobSize)
 	}
 	j.ContainerOptions = spec.ContainerOptions
 	var bad fieldErrors
 	for _, o := range options {
-		if o.check != nil && (o.drivers != dockerOnly || j.Driver != "process") {
+		if o.check != nil && !bad.isFull() && (o.drivers != dockerOnly || j.Driver != "process") {
 			o.check(j, &bad)
 		}
 	}
 	return bad.invalid("the job is not valid")
+}
+
+// textSize returns the total length of the strings in v, a specification or a part of one.
+func textSize(v reflect.Value) (size int) {
+	switch v.Kind() {
+	case reflect.String:
+		return v.Len()
+	case reflect.Struct:
+		for i := range v.NumField() {
+			size += textSize(v.Field(i))
+		}
+	case reflect.Slice, reflect.Map:
+		for key, item := range v.Seq2() {
+			size += textSize(key) + textSize(item)
+		}
+	}
+	return size
 }
 
 // Workable returns an Invalid error if this version of orch cannot run the job. It checks only what all nodes rely on: the type, quantities

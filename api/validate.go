@@ -23,7 +23,16 @@ const day = 24 * time.Hour
 // fieldErrors collects the validation errors of a request. Checks name a field by its JSON pointer without "#/", such as "ports/0/target".
 type fieldErrors []FieldError
 
+// maxFieldErrors is the maximum number of validation errors reported for a request.
+const maxFieldErrors = 50
+
+// isFull reports whether further errors would be dropped.
+func (f *fieldErrors) isFull() bool { return len(*f) >= maxFieldErrors }
+
 func (f *fieldErrors) add(pointer, format string, args ...any) {
+	if f.isFull() {
+		return
+	}
 	*f = append(*f, FieldError{Pointer: "#/" + pointer, Detail: fmt.Sprintf(format, args...)})
 }
 

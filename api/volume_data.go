@@ -89,7 +89,7 @@ func (v Volume) isIn(dir string) bool {
 
 func (j Job) validateScratch(bad *fieldErrors) {
 	bad.atMost("scratch", len(j.Scratch), maxMounts)
-	for i, dir := range j.Scratch {
+	for i, dir := range j.Scratch[:min(len(j.Scratch), maxMounts)] {
 		at := fmt.Sprintf("scratch/%d", i)
 		if !path.IsAbs(dir) || dir == "/" {
 			bad.add(at, "%.80q must be a mount path in the task, such as /cache", dir)

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -16,8 +15,20 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// maxFaults is the maximum number of field errors reported for a request body.
+// maxFaults is the maximum number of field errors reported for a request body. Decoding stops there.
 const maxFaults = 50
+
+// maxItems returns the maximum length of a list with items of type t. The three bytes of an empty object can take hundreds in memory, so
+// the size of the body is not limit enough. No valid request reaches these lengths; validation reports the exact limits.
+func maxItems(t reflect.Type) int {
+	switch {
+	case t == reflect.TypeFor[api.AssumedTask](): // the only objects whose number is not validated
+		return maxBody / len(`{"task":"a.0"}`)
+	case t.Kind() == reflect.Struct:
+		return 2 * api.MaxDomains
+	}
+	return maxBody / len(`"",`)
+}
 
 // decode decodes the JSON object in body into v, a pointer to a struct. Omitted fields keep their values. A null clears a list or map, and
 // is treated as omitted for other types.
@@ -35,7 +46,7 @@ func decodeAs(subject string, body []byte, v any) error {
 	if err := json.Unmarshal(body, &raw); err != nil {
 		return api.Errorf(api.BadRequest, "%s is not JSON: %s", subject, position(body, err))
 	}
-	var d decoder
+	d := decoder{fields: map[reflect.Type]map[string][]int{}}
 	d.value(raw, reflect.ValueOf(v).Elem(), "#")
 	return d.err(subject)
 }
@@ -64,7 +75,13 @@ type decoder struct {
 	wrong   []api.FieldError // malformed values
 	unknown []api.FieldError // unknown fields
 	planned []api.FieldError // fields that this version does not support yet
+	tooLong []api.FieldError // lists with more than maxItems
+
+	fields map[reflect.Type]map[string][]int // the cache of fieldsOf
 }
+
+// isFull reports whether d has found as many errors as it can report.
+func (d *decoder) isFull() bool { return len(d.wrong)+len(d.unknown)+len(d.tooLong) >= maxFaults }
 
 // add appends a field error to a list, truncating long messages.
 func add(to *[]api.FieldError, at, format string, args ...any) {
@@ -77,7 +94,7 @@ func add(to *[]api.FieldError, at, format string, args ...any) {
 
 // err combines the field errors into one error with the code of the most severe kind. It returns nil if there are none.
 func (d *decoder) err(subject string) error {
-	all := slices.Concat(d.wrong, d.unknown, d.planned)
+	all := slices.Concat(d.wrong, d.unknown, d.planned, d.tooLong)
 	if len(all) == 0 {
 		return nil
 	}
@@ -88,6 +105,9 @@ func (d *decoder) err(subject string) error {
 	if len(d.wrong) > 0 {
 		e.Code, e.Detail = api.BadRequest, subject+" has malformed fields"
 	}
+	if len(d.tooLong) > 0 {
+		e.Code, e.Detail = api.TooLarge, subject+" has a list that is too long"
+	}
 	slices.SortStableFunc(all, func(a, b api.FieldError) int { return strings.Compare(a.Pointer, b.Pointer) })
 	e.Fields = all[:min(len(all), maxFaults)]
 	return e
@@ -95,7 +115,6 @@ func (d *decoder) err(subject string) error {
 
 // value decodes raw, which must be valid JSON, into v. The at argument is the JSON pointer of v.
 func (d *decoder) value(raw json.RawMessage, v reflect.Value, at string) {
-	raw = bytes.TrimSpace(raw)
 	_, isJSON := v.Addr().Interface().(json.Unmarshaler)
 	_, isText := v.Addr().Interface().(encoding.TextUnmarshaler)
 	kind := v.Kind()
@@ -108,94 +127,131 @@ func (d *decoder) value(raw json.RawMessage, v reflect.Value, at string) {
 	case kind == reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
 		d.value(raw, v.Elem(), at)
-	case kind == reflect.Struct:
+	case kind == reflect.Struct && raw[0] == '{':
 		d.object(raw, v, at)
-	case kind == reflect.Slice:
-		var items []json.RawMessage
-		if json.Unmarshal(raw, &items) != nil {
-			d.mismatch(raw, v, at)
-			return
-		}
-		list := reflect.MakeSlice(v.Type(), len(items), len(items))
-		for i, item := range items {
-			d.value(item, list.Index(i), at+"/"+strconv.Itoa(i))
-		}
-		v.Set(list)
-	case kind == reflect.Map:
-		items, ok := d.members(raw, at)
-		if !ok {
-			d.mismatch(raw, v, at)
-			return
-		}
-		m := reflect.MakeMap(v.Type())
-		for key, item := range items {
+	case kind == reflect.Slice && raw[0] == '[':
+		d.list(raw, v, at)
+	case kind == reflect.Map && raw[0] == '{':
+		v.Set(reflect.MakeMap(v.Type()))
+		d.members(raw, at, func(key string, item json.RawMessage, at string) {
 			elem := reflect.New(v.Type().Elem()).Elem()
-			d.value(item, elem, at+"/"+api.PointerToken(key))
-			m.SetMapIndex(reflect.ValueOf(key), elem)
-		}
-		v.Set(m)
+			d.value(item, elem, at)
+			v.SetMapIndex(reflect.ValueOf(key), elem)
+		})
+	case kind == reflect.String && raw[0] == '"':
+		v.SetString(unquote(raw))
 	default:
 		d.leaf(raw, v, at)
 	}
 }
 
-// members returns the members of a JSON object. Duplicate keys are errors because they are ambiguous. If raw is not an object, ok is false.
-func (d *decoder) members(raw json.RawMessage, at string) (items map[string]json.RawMessage, ok bool) {
-	if raw[0] != '{' {
-		return nil, false
+// list decodes a JSON array into a slice. It counts the items before it allocates them.
+func (d *decoder) list(raw json.RawMessage, v reflect.Value, at string) {
+	count := 0
+	for items := contentsOf(raw); len(items) > 0; items.next() {
+		count++
 	}
-	items = map[string]json.RawMessage{}
-	dec := json.NewDecoder(bytes.NewReader(raw))
-	_, _ = dec.Token() // the opening brace. Nothing here can fail, since raw is valid JSON
-	for dec.More() {
-		name, _ := dec.Token()
-		key, _ := name.(string)
-		if _, twice := items[key]; twice {
-			add(&d.wrong, at+"/"+api.PointerToken(key), "is given twice")
-		}
-		var value json.RawMessage
-		_ = dec.Decode(&value)
-		items[key] = value
-	}
-	return items, true
-}
-
-// object decodes into the fields of a struct.
-func (d *decoder) object(raw json.RawMessage, v reflect.Value, at string) {
-	items, ok := d.members(raw, at)
-	if !ok {
-		d.mismatch(raw, v, at)
+	if count > maxItems(v.Type().Elem()) {
+		add(&d.tooLong, at, "has too many items (%d)", count)
 		return
 	}
-	fields, names := map[string][]int{}, []string{}
-	for _, f := range reflect.VisibleFields(v.Type()) { // includes the fields of embedded structs
-		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); !f.Anonymous {
-			fields[name] = f.Index
-			names = append(names, name)
-		}
+
+	v.Set(reflect.MakeSlice(v.Type(), count, count))
+	items := contentsOf(raw)
+	for i := 0; i < count && !d.isFull(); i++ {
+		d.value(items.next(), v.Index(i), at+"/"+strconv.Itoa(i))
 	}
-	_, isJob := v.Interface().(api.Job)
-	for _, key := range slices.Sorted(maps.Keys(items)) {
-		index, known := fields[key]
+}
+
+// members calls each for the members of a JSON object, with their pointers. Duplicate keys are errors because they are ambiguous.
+func (d *decoder) members(raw json.RawMessage, at string, each func(key string, item json.RawMessage, at string)) {
+	seen := map[string]bool{}
+	for items := contentsOf(raw); len(items) > 0 && !d.isFull(); {
+		key := unquote(items.next())
+		item := items.next()
 		at := at + "/" + api.PointerToken(key)
+		if seen[key] {
+			add(&d.wrong, at, "is given twice")
+		}
+		seen[key] = true
+		each(key, item, at)
+	}
+}
+
+// object decodes a JSON object into the fields of a struct.
+func (d *decoder) object(raw json.RawMessage, v reflect.Value, at string) {
+	isJob := v.Type() == reflect.TypeFor[api.Job]()
+	d.members(raw, at, func(key string, item json.RawMessage, at string) {
+		index, known := d.fieldsOf(v.Type())[key]
 		switch {
 		case isJob && readOnly(key):
 		case isJob && key == "project":
 			add(&d.planned, at, "is not supported in this version; set the project with the label orch.project")
 		case !known:
-			add(&d.unknown, at, "is not a known field%s", suggestField(v.Type(), key, names))
-		case string(items[key]) == "null":
+			add(&d.unknown, at, "is not a known field%s", suggestField(v.Type(), key))
+		case string(item) == "null":
 			empty(v.FieldByIndex(index))
 		default:
-			d.value(items[key], v.FieldByIndex(index), at)
+			d.value(item, v.FieldByIndex(index), at)
+		}
+	})
+}
+
+// fieldsOf returns the indexes of the fields of the struct t, including those of embedded structs, by their names in JSON.
+func (d *decoder) fieldsOf(t reflect.Type) map[string][]int {
+	if d.fields[t] == nil {
+		d.fields[t] = map[string][]int{}
+		for _, f := range reflect.VisibleFields(t) {
+			if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); !f.Anonymous {
+				d.fields[t][name] = f.Index
+			}
 		}
 	}
+	return d.fields[t]
+}
+
+// jsonContents is the unread text between the brackets of a valid JSON array or object. Unlike a json.Decoder, it allocates nothing.
+type jsonContents []byte
+
+func contentsOf(raw json.RawMessage) jsonContents { return bytes.TrimSpace(raw[1 : len(raw)-1]) }
+
+// next removes and returns the first item. In an object, keys and values alternate.
+func (c *jsonContents) next() json.RawMessage {
+	text, depth, inString := *c, 0, false
+	for i := 0; i < len(text); i++ {
+		switch char := text[i]; {
+		case char == '\\':
+			i++
+		case char == '"':
+			inString = !inString
+		case inString:
+		case char == '[' || char == '{':
+			depth++
+		case char == ']' || char == '}':
+			depth--
+		case depth == 0 && (char == ',' || char == ':'):
+			*c = text[i+1:]
+			return bytes.TrimSpace(text[:i])
+		}
+	}
+	*c = nil
+	return bytes.TrimSpace(text)
+}
+
+// unquote decodes a valid JSON string.
+func unquote(raw json.RawMessage) string {
+	if !bytes.ContainsRune(raw, '\\') {
+		return string(raw[1 : len(raw)-1])
+	}
+	var text string
+	_ = json.Unmarshal(raw, &text) // cannot fail
+	return text
 }
 
 // suggestField returns a "did you mean" suggestion for an unknown key of the struct t, or "". It considers the names of t's fields, and
 // then those of nested structs.
-func suggestField(t reflect.Type, key string, names []string) string {
-	best, bestDistance := closestName(key, names)
+func suggestField(t reflect.Type, key string) string {
+	best, bestDistance := closestName(key, jsonNames(t))
 	for _, outer := range reflect.VisibleFields(t) {
 		if outer.Type.Kind() != reflect.Struct || outer.Anonymous {
 			continue

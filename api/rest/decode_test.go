@@ -12,6 +12,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // record has a new server for f answer a request, without a connection.
@@ -139,4 +141,58 @@ func TestSecretsAreNotInErrors(t *testing.T) {
 			t.Errorf("%s: %s, %s; want 400 without the value", body, res.Status, answer)
 		}
 	}
+}
+
+// listOf returns a JSON list with n times the item.
+func listOf(item string, n int) string { return "[" + strings.Repeat(item+",", n-1) + item + "]" }
+
+func TestLongListsAreRefusedBriefly(t *testing.T) {
+	for _, test := range []struct {
+		field                 string
+		items, status, faults int
+	}{
+		{"domains", 340_000, 413, 1},
+		{"post_start", 340_000, 413, 1},
+		{"domains", 10_000, 413, 1},
+		{"domains", api.MaxDomains + 1, 422, 50},
+	} {
+		_, rec := post(`{"name":"web","image":"x","` + test.field + `":` + listOf("{}", test.items) + `}`)
+		var p problem
+		testkit.Must(t, json.Unmarshal(rec.Body.Bytes(), &p))
+		equal(t, "status", rec.Code, test.status)
+		if len(p.Errors) != test.faults || p.Errors[0].Pointer != "#/"+test.field {
+			t.Errorf("%d %s: got %.300s, want %d errors, the first for the list", test.items, test.field, rec.Body, test.faults)
+		}
+	}
+}
+
+// The decoder takes the longest lists that validation allows.
+func TestLongValidListsAreDecoded(t *testing.T) {
+	for _, body := range []string{
+		`{"job":{"domains":` + listOf(`{"name":"a.lan"}`, api.MaxDomains) + `}}`,
+		`{"job":{"cap_drop":` + listOf(`"ALL"`, 174_000) + `}}`,
+		`{"job":{"command":` + listOf(`""`, 349_000) + `}}`,
+		`{"assumed":` + listOf(`{"task":"a.0"}`, 69_900) + `}`,
+		`{"assumed":` + listOf(`{"task":"a.0","ports":`+listOf("{}", api.MaxPorts)+`}`, 1300) + `}`,
+	} {
+		var step struct {
+			Job     api.Job           `json:"job"`
+			Assumed []api.AssumedTask `json:"assumed"`
+		}
+		if err := rest.Decode([]byte(body), &step); err != nil {
+			t.Errorf("%.60s: got %v, want no error", body, err)
+		}
+	}
+}
+
+func TestPunctuationAndSpacesAreDecoded(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		word := rapid.StringOf(rapid.RuneFrom([]rune("a \\\"[]{},:\n\u0085\u00a0😀")))
+		want := rapid.MapOf(word, rapid.SliceOf(rapid.MapOf(word, word))).Draw(t, "value")
+		body, _ := json.MarshalIndent(want, "\r ", "\t") // cannot fail
+		var got map[string][]map[string]string
+		if err := rest.Decode([]byte(" "+string(body)+"\n"), &got); err != nil || !reflect.DeepEqual(got, want) {
+			t.Fatalf("got %q, %v; want %q", got, err, want)
+		}
+	})
 }

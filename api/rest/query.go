@@ -167,8 +167,9 @@ func didYouMean(word string, names []string) string {
 // closestName returns the name that word resembles most, and their distance. The name is "" if word resembles none.
 func closestName(word string, names []string) (best string, at int) {
 	at = 3
+	lower := strings.ToLower(word[:min(len(word), 100)]) // no name is nearly that long
 	for _, name := range names {
-		d := distance(strings.ToLower(word), name)
+		d := distance(lower, name)
 		if len(word) > 2 && strings.HasPrefix(name, word) { // an abbreviation, such as mem for memory
 			d = min(d, 1)
 		}
