@@ -17,10 +17,9 @@ import (
 //
 // Such a page has no token, so a request with a valid token may have any Host and Origin. This allows a reverse proxy with its own host
 // name.
-func (s *Server) authenticate(w http.ResponseWriter, r *http.Request) (who caller, err error) {
+func (s *Server) authenticate(r *http.Request) (who caller, err error) {
 	who = s.callerOf(r)
 	if who.Role == "" && r.URL.Path != pathHealth {
-		w.Header().Set("WWW-Authenticate", "Bearer")
 		return who, api.Errorf(api.Unauthorized,
 			"the API token is missing, invalid, removed or expired").
 			WithHint("send the header Authorization: Bearer TOKEN; to print the token, run on a node: orch token --api")

@@ -79,7 +79,11 @@ func decodeBody(w http.ResponseWriter, r *http.Request, body []byte, v any) erro
 		w.Header().Set("Accept", mediaJSON)
 		return err
 	}
-	return decode(body, v)
+	if err := decode(body, v); err != nil {
+		return err
+	}
+	auditBody(r, v)
+	return nil
 }
 
 // checkMedia requires an uncompressed application/json body. Browsers do not send that type cross-origin without a CORS preflight.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
+	"errors"
 	"net/http"
 	"strings"
 	"time"
@@ -20,7 +21,8 @@ type caller struct {
 	known bool   // the request has a valid token, session or sign-in code
 	value string // the token's value, if it is one of Config.Tokens
 	// until is the expiry time of the request's session, or of the session that created its sign-in code. It is zero without a session.
-	until time.Time
+	until   time.Time
+	address string // see clientAddress
 }
 
 // limit returns the earlier of t and the expiry time of the caller's session.
@@ -55,7 +57,7 @@ func (s *Server) callerOf(r *http.Request) caller {
 	}
 	if s.cfg.Tokens != nil && strings.HasPrefix(value, api.TokenPrefix) {
 		if t, ok := s.cfg.Tokens(value); ok {
-			return caller{t, true, value, until}
+			return caller{Token: t, known: true, value: value, until: until}
 		}
 		return caller{}
 	}
@@ -63,6 +65,9 @@ func (s *Server) callerOf(r *http.Request) caller {
 		if of, ok := s.codes.take(value, time.Now()); ok {
 			return of.caller
 		}
+	}
+	if strings.HasPrefix(value, sessionPrefix) || strings.HasPrefix(value, codePrefix) {
+		return caller{} // an expired session or a used code must not turn into an admin
 	}
 	if s.cfg.Token == "" || s.cfg.TrustSockets && overUnix(r) {
 		return caller{Token: admin}
@@ -96,11 +101,16 @@ func callerIn(r *http.Request) caller {
 // whileValid returns the context for a request's service calls. The context is cancelled shortly after the request's token is removed, or
 // its token or session expires. Call end to release it.
 func (s *Server) whileValid(r *http.Request, who caller) (valid context.Context, end context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(context.WithValue(api.WithCaller(r.Context(), who.Token), callerKey{}, who))
-	end = func() { cancel(nil) }
+	ctx := context.WithValue(api.WithCaller(r.Context(), who.Token), callerKey{}, who)
 	if who.value == "" && who.until.IsZero() {
-		return ctx, end
+		return context.WithCancel(ctx)
 	}
+	return untilRefused(ctx, func() error { return s.stillValid(who, time.Now()) })
+}
+
+// untilRefused returns a context that is cancelled once check returns Unauthorized or Forbidden, with that error as the cause.
+func untilRefused(ctx context.Context, check func() error) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		tick := time.NewTicker(checkEvery)
 		defer tick.Stop()
@@ -108,14 +118,23 @@ func (s *Server) whileValid(r *http.Request, who caller) (valid context.Context,
 			select {
 			case <-ctx.Done():
 				return
-			case now := <-tick.C:
-				if err := s.stillValid(who, now); err != nil {
+			case <-tick.C:
+				err := check()
+				if code := api.CodeOf(err); code == api.Unauthorized || code == api.Forbidden {
 					cancel(err)
 				}
 			}
 		}
 	}()
-	return ctx, end
+	return ctx, func() { cancel(nil) }
+}
+
+// refusalOr returns the refusal that has cancelled ctx in place of err, which is only its consequence. It returns nil if err is nil.
+func refusalOr(ctx context.Context, err error) error {
+	if refusal, ok := errors.AsType[*api.Error](context.Cause(ctx)); ok && err != nil {
+		return refusal
+	}
+	return err
 }
 
 // stillValid returns an Unauthorized error if the caller's session or token has become invalid.

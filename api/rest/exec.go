@@ -51,7 +51,7 @@ func (s *Server) exec(w http.ResponseWriter, r *http.Request) error {
 	if err != nil && (!out.begun || !out.json) {
 		return err
 	}
-	return out.end(end, err)
+	return out.end(end, refusalOr(ctx, err))
 }
 
 // clientName describes the sender of r by address and token name.

@@ -139,10 +139,7 @@ func (s *Server) logs(w http.ResponseWriter, r *http.Request, names []string, re
 		return read(ctx, names, opts, out.line)
 	}()
 	if ctx.Err() != nil { // the node is shutting down, or the client has disconnected
-		err = api.Errorf(api.NotReady, "the node is shutting down")
-		if e := (*api.Error)(nil); errors.As(context.Cause(ctx), &e) {
-			err = e // the token or session has become invalid
-		}
+		err = refusalOr(ctx, api.Errorf(api.NotReady, "the node is shutting down"))
 	}
 	if err != nil && (!out.begun || !out.json) {
 		_ = out.end()

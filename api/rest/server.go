@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+	"golang.org/x/time/rate"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/dashboard"
@@ -60,7 +61,7 @@ type Config struct {
 	RollBack func(context.Context, Rollback) int
 	// MaxStreams is the maximum number of concurrent streams, such as logs, events and commands. Zero means 4096.
 	MaxStreams int64
-	Log        logrus.FieldLogger // logs errors and, at debug level, all requests
+	Log        logrus.FieldLogger // logs errors, writes, refusals and, at debug level, all requests
 }
 
 // Server is an http.Handler that exposes an [api.Service]. It is safe for concurrent use.
@@ -76,6 +77,8 @@ type Server struct {
 	warned     atomic.Int64    // time of the last logged plain HTTP warning, in Unix seconds
 	streams    context.Context // cancelled on shutdown, which stops all streams and waits
 	endStreams context.CancelFunc
+
+	refusedReads, refusedWrites refusalLimit // separate, so that polling with an expired token cannot hide a refused write
 }
 
 // NewServer returns a Server. It does not open a listener.
@@ -84,6 +87,8 @@ func NewServer(cfg Config) *Server {
 	s.cfg.MaxStreams = cmp.Or(cfg.MaxStreams, maxStreams)
 	s.hashKey = cmp.Or(cfg.SessionKey, rand.Text())
 	s.streams, s.endStreams = context.WithCancel(context.Background())
+	s.refusedReads.Limiter = rate.NewLimiter(rate.Every(refusalEvery), refusalBurst)
+	s.refusedWrites.Limiter = rate.NewLimiter(rate.Every(refusalEvery), refusalBurst)
 	s.page = dashboard.New(cfg.Service, s.revision())
 	s.page.HashKey = s.hashKey
 	for _, h := range cfg.Hosts {
@@ -118,46 +123,41 @@ func (s *Server) HTTP() *http.Server {
 // ServeHTTP implements http.Handler. If a handler panics, ServeHTTP responds with status 500.
 func (s *Server) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	w, start := &response{ResponseWriter: rw}, time.Now()
-	entry := s.cfg.Log.WithFields(logrus.Fields{"method": r.Method, "path": r.URL.Path, "from": r.RemoteAddr})
+	record := &auditRecord{}
+	defer func() { s.logRequest(w, r, record, time.Since(start)) }() // also if the response is aborted
 	defer func() {
 		v := recover()
 		if err, ok := v.(error); ok && errors.Is(err, http.ErrAbortHandler) {
 			panic(v)
 		}
 		if v != nil {
-			entry.WithFields(logrus.Fields{"panic": v, "stack": string(debug.Stack())}).Error("a request caused a panic")
+			s.cfg.Log.WithFields(logrus.Fields{"path": r.URL.Path, "panic": v, "stack": string(debug.Stack())}).Error("a request caused a panic")
 			s.refuse(w, r, api.Errorf(api.Internal, "internal error; see the node's log for details"))
 		}
 		s.observe(w, r, time.Since(start))
-		level := logrus.DebugLevel
-		if w.who.Name != "" && !isRead(r.Method) {
-			level = logrus.InfoLevel // keep an audit trail of changes
-		}
-		entry.WithFields(logrus.Fields{"status": w.status, "took": time.Since(start)}).Log(level, "request answered")
 	}()
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	// Prevent scripts from running if a browser renders the response as a page.
 	w.Header().Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
-	who, err := s.authenticate(w, r)
+	who, err := s.authenticate(r)
 	if err != nil { // do not reveal the node's name to an unauthenticated client
 		if api.CodeOf(err) == api.Unauthorized && isPage(r) && r.Header.Get(dashboard.HeaderPart) == "" {
-			w.Header().Del("WWW-Authenticate")
 			dashboard.SignIn(w, r) // contains no cluster data
 			return
 		}
+		record.isRefused = true
 		s.refuse(w, r, err)
 		return
 	}
 	w.who = who.Token
 	w.reader = redact.NewReader(r.Context(), s.cfg.Service, who.Token, s.hashKey)
 	s.warnPlain(w, r, who)
-	if who.Name != "" {
-		entry = entry.WithField("token", who.Name)
-	}
+	who.address = clientAddress(r)
+	record.who = who
 	ctx, end := s.whileValid(r, who)
 	defer end()
-	r = r.WithContext(ctx)
+	r = r.WithContext(context.WithValue(ctx, auditKey{}, record))
 	view := api.View{}
 	if who.Role != "" {
 		view = s.cfg.View()
@@ -212,16 +212,30 @@ func (s *Server) serve(methods []route, w http.ResponseWriter, r *http.Request) 
 			if err := checkAccept(r, rt.mediaTypes()); err != nil {
 				return err
 			}
-			if slices.Contains(rt.queryNames(), "wait") {
-				return s.watch(rt, w, r)
-			}
-			return rt.handle(s, w, r)
+			return s.handle(rt, w, r)
 		}
 		allow = append(allow, serves...)
 	}
 	list := strings.Join(allow, ", ")
 	w.Header().Set("Allow", list)
 	return api.Errorf(api.WrongMethod, "%.200s does not support the method %.20q, only %s", r.URL.Path, r.Method, list)
+}
+
+// handle calls the handler of rt, and cancels it if the caller loses the right to the request.
+func (s *Server) handle(rt route, w http.ResponseWriter, r *http.Request) error {
+	// A job can leave the token's projects during a log stream or a command. Changes are not checked again, because their own effect,
+	// such as a removal, can take the right away.
+	if callerIn(r).Role == api.DeployRole && (isRead(r.Method) || rt.path == pathExec) {
+		original := r
+		ctx, end := untilRefused(r.Context(), func() error { return s.permit(rt, original) })
+		defer end()
+		r = r.WithContext(ctx)
+	}
+
+	if slices.Contains(rt.queryNames(), "wait") {
+		return refusalOr(r.Context(), s.watch(rt, w, r))
+	}
+	return refusalOr(r.Context(), rt.handle(s, w, r))
 }
 
 // checkRequest rejects preconditions and parameters that the route would ignore.
@@ -241,6 +255,9 @@ func (s *Server) refuse(w *response, r *http.Request, err error) {
 		panic(http.ErrAbortHandler)
 	}
 	drain(w, r)
+	if api.CodeOf(err) == api.Unauthorized {
+		w.Header().Set("WWW-Authenticate", "Bearer")
+	}
 	if e := asError(err); isPage(r) {
 		dashboard.Refuse(w, r, Status(e.Code), e)
 		return

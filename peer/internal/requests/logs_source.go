@@ -58,8 +58,23 @@ func (l *taskLogs) revision() string {
 	return b.String()
 }
 
+// read fails as soon as the job of t has left the projects of a deploy token. The logs of other jobs continue.
 func (l *taskLogs) read(ctx context.Context, t logTask, o api.LogOptions, each func(*api.LogLine) error) error {
-	return l.server.readLog(ctx, t, o, each)
+	who := api.CallerOf(ctx)
+	if who.Role != api.DeployRole {
+		return l.server.readLog(ctx, t, o, each)
+	}
+
+	checked := "" // the job's revision at the last check, since a snapshot costs too much for each line
+	return l.server.readLog(ctx, t, o, func(line *api.LogLine) error {
+		if revision := l.server.state.Revisions.Of(t.id.Job); revision != checked {
+			checked = revision
+			if j := l.server.state.View().Job(t.id.Job); j != nil && !j.Removed && !who.Has(j.Spec) {
+				return who.MayHave(j.Spec)
+			}
+		}
+		return each(line)
+	})
 }
 
 // follows is true unless the caller has named the attempt t by its epoch.

@@ -236,6 +236,32 @@ func TestClusterLogsOfAProject(t *testing.T) {
 	})
 }
 
+// A deploy token gets no more lines of a job that has left its project. The logs of its other jobs continue.
+func TestLogEndsWhenItsJobLeavesTheProject(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 1}, func(t *testing.T, c *peertest.Cluster) {
+		printLines(c, 1)
+		put := func(name, project, version string) {
+			j := peertest.Service(name, 1)
+			j.Labels, j.Env = map[string]string{api.LabelProject: project}, map[string]string{"VERSION": version}
+			c.Put(c.Nodes[0], j, api.WriteOptions{})
+			time.Sleep(time.Minute)
+		}
+		put("web", "shop", "1")
+		put("db", "shop", "1")
+		ctx, cancel := context.WithCancel(api.WithCaller(t.Context(), api.Token{Role: api.DeployRole, Projects: []string{"shop"}}))
+		read, end := c.FollowLogs(ctx, c.Nodes[0], api.LogOptions{Tail: -1}, "web", "db")
+		c.Within(5*time.Second, "the first lines were read", peertest.Is(read, "web.0@1 db.0@1"))
+
+		put("web", "blog", "2")
+		put("db", "shop", "2")
+		if got, want := read(), "web.0@1 db.0@1 !"+c.Nodes[0].Name+" db.0@2"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		cancel()
+		<-end
+	})
+}
+
 // A client that follows many tasks which write nothing new gets all their earlier lines at once.
 // The waits for the silent tasks do not add up.
 func TestClusterLogsOfManyQuietTasks(t *testing.T) {
