@@ -83,6 +83,9 @@ func insideJob(s *Server, r *http.Request, who api.Token) error {
 // ownedJobs returns the jobs that a request names, directly or through a task. It fails if any job is outside the token's projects.
 func (s *Server) ownedJobs(r *http.Request, who api.Token) (jobs []api.Job, err error) {
 	for name := range strings.SplitSeq(cmp.Or(pathName(r), r.URL.Query().Get("name")), ",") {
+		if len(jobs) == maxNames {
+			return nil, api.Errorf(api.BadQuery, "a request can name at most %d jobs or tasks", maxNames)
+		}
 		if !api.ValidJobName(name) {
 			id, err := api.ParseTaskID(name)
 			if err != nil {
