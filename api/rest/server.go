@@ -131,7 +131,8 @@ func (s *Server) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 			panic(v)
 		}
 		if v != nil {
-			s.cfg.Log.WithFields(logrus.Fields{"path": r.URL.Path, "panic": v, "stack": string(debug.Stack())}).Error("a request caused a panic")
+			fields := logrus.Fields{"path": r.URL.Path, "panic": v, "stack": string(debug.Stack())}
+			s.cfg.Log.WithFields(fields).Error("a request caused a panic")
 			s.refuse(w, r, api.Errorf(api.Internal, "internal error; see the node's log for details"))
 		}
 		s.observe(w, r, time.Since(start))
