@@ -73,6 +73,19 @@ func (r *Replica) AssumeSynced(id peer.ID, boot string) {
 	r.peer(id).synced = boot
 }
 
+// Transactions returns how many transactions have been written to the data file.
+func (r *Replica) Transactions() int {
+	tx, err := r.store.db.Begin(false)
+	if err != nil {
+		panic(err)
+	}
+	defer func() { _ = tx.Rollback() }()
+	return tx.ID()
+}
+
+// TouchDisk tests the disk without a write.
+func (r *Replica) TouchDisk() error { return r.store.touch() }
+
 // SkipFsync makes commits return before the disk has them. It must be called before Run.
 func (r *Replica) SkipFsync() { r.store.db.NoSync = true }
 

@@ -257,6 +257,9 @@ func (r *Replica) QueueValue(name string, v []byte) {
 	r.store.Commit(Batch{Values: map[string][]byte{name: slices.Clone(v)}})
 }
 
+// maxMetaAge makes every fourth round of expireLoop store Meta. That is just within writeProbeAfter, so the write also tests the disk.
+const maxMetaAge = 3*time.Minute + 30*time.Second
+
 // expireLoop regularly drops the tombstones that are due.
 func (r *Replica) expireLoop(ctx context.Context) {
 	tick := time.NewTicker(min(time.Minute, max(r.cfg.Retention/10, 10*time.Millisecond)))
@@ -268,7 +271,7 @@ func (r *Replica) expireLoop(ctx context.Context) {
 		case <-tick.C:
 		}
 		r.expire()
-		r.saveMeta(min(time.Minute, r.cfg.Retention/10))
+		r.saveMeta(min(maxMetaAge, r.cfg.Retention/10))
 	}
 }
 
@@ -295,7 +298,8 @@ func (r *Replica) members() []gossip.Member {
 }
 
 // saveMeta stores Meta if the stored version is older than maxAge or has another floor. Meta
-// changes with every sync, but an old version does little harm.
+// changes with every sync, but an old version only makes an absence after a crash seem
+// minutes longer, and an absence matters only if it exceeds the retention.
 func (r *Replica) saveMeta(maxAge time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

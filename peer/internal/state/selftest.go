@@ -14,7 +14,7 @@ import (
 
 // These limits count checks, which are diskEvery apart, so a stalled agent does not blame its disk.
 const (
-	probeAfter   = 15 // without a write, until the node makes one
+	probeAfter   = 15 // without a write, until the node probes the disk
 	suspectAfter = 5  // during one write, until the node stops bidding
 	hungAfter    = 20 // during one write, until the disk has failed; an SD card can take seconds
 	rejectsAfter = 3  // with rejected writes, until the disk has failed

@@ -20,8 +20,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/backup"
 )
 
-// staleAfter is the time since a node's last sync from which its backup comes with a warning. An agent stores that time once a minute.
-const staleAfter = 5 * time.Minute
+// staleAfter is the time since a node's last sync from which its backup comes with a warning. An agent stores that time only every
+// four minutes.
+const staleAfter = 8 * time.Minute
 
 // takeBackup returns a backup of the cluster that the user has named, or else of that in dataDir. It warns if the node may have
 // missed changes.
