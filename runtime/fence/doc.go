@@ -5,7 +5,7 @@
 //
 //   - The fence process freezes containers, and resumes them on the agent's request, after a timeout, or when the pipe from the agent
 //     closes.
-//   - A lease is the deadline until which a container may run. It is a file, which the agent replaces to extend the lease. When the lease
+//   - A lease is the deadline until which a container may run. It is a file, which the agent rewrites to extend the lease. When the lease
 //     runs out, the fence process kills the container. A fence process that has lost its agent keeps running until a newer one has started,
 //     or no lease is left.
 //

@@ -23,6 +23,7 @@ const responseTime = 10 * time.Second
 // concurrent use.
 type Fence struct {
 	folder   string        // has the leases and the list of frozen containers
+	created  time.Time     // when New was called
 	lock     chan struct{} // of capacity 1; guards process, and is held while containers are frozen
 	process  *process      // nil if none was started, or if the last one was given up
 	detached atomic.Bool   // another agent looks after the folder
@@ -51,7 +52,7 @@ type response struct {
 // New returns a Fence that starts this program as the fence process when it first needs one. The folder is for leases, and need not
 // exist. It must not be shared with other agents.
 func New(folder string) *Fence {
-	return &Fence{folder: folder, lock: make(chan struct{}, 1)}
+	return &Fence{folder: folder, created: time.Now(), lock: make(chan struct{}, 1)}
 }
 
 // Recover deals with the containers that an earlier agent has left, since its fence process may have been killed with it. It kills those
