@@ -32,6 +32,7 @@ func TestTimelineThatCannotBeSavedIsShown(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
 		const text = "failed to record the state of the copies"
 		unblock := c.primary().blockNote("orch-timeline")
+		c.writeAndReplicate() // the timeline of an unchanged volume is rarely saved
 		c.wantFault(c.primary(), text, true)
 		c.writeAndReplicate()
 		unblock()

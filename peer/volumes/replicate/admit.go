@@ -79,6 +79,10 @@ func (rep *Replicator) protectReplicas(ctx context.Context, first message, prima
 			rep.reportIfLost(name)
 			continue
 		}
+		takenAt, err := store.TakenAt()
+		if err != nil {
+			return err
+		}
 
 		err = rep.withParent(ctx, name, func(parent *paths.Parent) error {
 			return rep.protectReplica(ctx, admission{
@@ -86,6 +90,7 @@ func (rep *Replicator) protectReplicas(ctx context.Context, first message, prima
 				parent:       parent,
 				store:        store,
 				snapshotTime: snapshotTime,
+				takenAt:      takenAt,
 				primary:      primary,
 				hasTimeline:  first.Timelines != nil,
 				timeline:     first.timeline(i),
@@ -105,6 +110,7 @@ type admission struct {
 	parent       *paths.Parent
 	store        *snapshot.Store
 	snapshotTime time.Time
+	takenAt      time.Time // the replica's data was the same from this time until snapshotTime
 	primary      peer.ID
 	hasTimeline  bool // the primary sends timelines and can compare files; release 585abb0 does neither
 	timeline     ancestry.Timeline
@@ -175,7 +181,9 @@ func (a admission) isSafeToOverwrite(state replicaState) bool {
 	if !a.hasTimeline {
 		return true
 	}
-	return a.timeline.Has(a.snapshotTime)
+
+	// A primary that has restarted may have forgotten the last updates in which nothing changed.
+	return a.timeline.Has(a.takenAt) || a.timeline.Has(a.snapshotTime)
 }
 
 // describe returns a description of the replica's data for users.

@@ -49,6 +49,7 @@ type volume struct {
 	data     *os.Root
 	dir      string // the host directory that the volume is bound to, or ""
 	timeline ancestry.Timeline
+	saved    time.Time // the end of the timeline on the disk; zero unless the last attempt to save it succeeded
 	lineage  ancestry.Lineage
 }
 

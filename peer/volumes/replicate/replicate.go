@@ -90,7 +90,10 @@ func (rep *Replicator) Close() {
 
 // version is the protocol version that this node announces in the first message and in the reply to it. Version 1 adds reply.Names,
 // message.Part, message.Changes and [dirsync.State.Sparse]. Release 585abb0 announces none, which reads as version 0.
-const version = 1
+const version = versionTakenAt
+
+// versionTakenAt is the first version whose replicas accept a timeline that lacks the updates in which nothing changed.
+const versionTakenAt = 2
 
 // message is what a primary sends to a node with replicas. The first one has Volumes. Each later one has a Step, a Part or an At.
 //

@@ -10,6 +10,10 @@ import (
 // clockSlack is how far two clocks may differ and still count as agreeing.
 const clockSlack = time.Minute
 
+// idleSaveInterval is how often the timeline of an unchanged volume is saved. After a restart with a clock that is behind, its end keeps
+// new snapshots from appearing older than those of an unreachable replica.
+const idleSaveInterval = 10 * time.Minute
+
 // clockSample is a reading of another node's clock: the time that it reported, when that arrived by the monotonic clock, and what this
 // node's wall clock showed then.
 type clockSample struct{ remote, received, local time.Time }
@@ -73,6 +77,9 @@ func toSnapshotTime(t time.Time) time.Time { return t.UTC().Truncate(time.Millis
 func (g *volumeGroup) recordInTimelines(snapshotTime time.Time) {
 	const warning = "failed to record the state of the copies; after a restart you may have to confirm this node as the primary"
 
+	needsEveryUpdate := func(node *remote) bool { return node.version < versionTakenAt }
+	mustSave := g.dirty || slices.ContainsFunc(g.inSync(), needsEveryUpdate)
+
 	for i, volume := range g.volumes {
 		if g.continuous {
 			volume.timeline = volume.timeline.Extend(snapshotTime)
@@ -80,10 +87,16 @@ func (g *volumeGroup) recordInTimelines(snapshotTime time.Time) {
 			volume.timeline = volume.timeline.Resume(snapshotTime)
 		}
 
+		if !mustSave && snapshotTime.Sub(volume.saved) < idleSaveInterval {
+			continue
+		}
+
 		// Replication continues even if the timeline cannot be saved, for example on a full disk.
 		err := ancestry.SaveTimeline(volume.parent, volume.timeline)
 		g.reportAttempt(g.names[i], warning, err)
+		volume.saved = snapshotTime
 		if err != nil {
+			volume.saved = time.Time{}
 			g.cfg.Log.WithError(err).WithField("volume", g.names[i]).Warn(warning)
 		}
 	}

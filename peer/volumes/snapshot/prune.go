@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"reflect"
 	"slices"
 	"time"
 
@@ -17,6 +18,10 @@ const ledgerFile = "ledger"
 
 // idlePruneInterval is how often the history of a volume that does not change is pruned.
 const idlePruneInterval = time.Minute
+
+// clockSaveInterval is how often a ledger is stored if only its clock has changed. A restart of the agent prolongs the life of snapshots
+// by at most this.
+const clockSaveInterval = time.Hour
 
 // processToken identifies this run of the agent, which began at processStart. The ledger's clock advances only by the monotonic time
 // within one process, since no clock can be trusted for the time between two processes.
@@ -256,10 +261,22 @@ func (s *Store) updateLedger(activity volumeActivity) (*ledger, error) {
 	}
 	s.reportBroken(ledger, hist.broken)
 
+	stored, err := readLedger(s.root)
+	if err == nil && !ledger.needsSaving(*stored) {
+		return ledger, nil
+	}
 	err = s.retryIfFull(func() error {
 		return writeJSON(s.root, ledgerFile+tempSuffix, ledgerFile, ledger)
 	})
 	return ledger, err
+}
+
+// needsSaving reports whether the ledger differs from the stored one by more than a short time, which loadLedger adds anyway.
+func (l *ledger) needsSaving(stored ledger) bool {
+	elapsed := l.Uptime - stored.Uptime
+	stored.Uptime += elapsed
+	stored.Clock += elapsed
+	return elapsed >= clockSaveInterval || !reflect.DeepEqual(*l, stored)
 }
 
 // reportBroken tells users that old snapshots were lost to damage. broken lists the unusable undo records, the oldest

@@ -24,6 +24,9 @@ func TimeOfStores(all []*Store) (time.Time, error) {
 	return at, err
 }
 
+// TakenAt returns when the replica's newest snapshot was taken, or the zero time. Unlike [Time], it ignores [Store.MarkUnchanged].
+func (s *Store) TakenAt() (time.Time, error) { return newestCommon([]*os.Root{s.root}) }
+
 // newestCommon returns the latest snapshot time that all replicas have prepared, committed or applied, or the zero time.
 func newestCommon(replicas []*os.Root) (time.Time, error) {
 	replicaCounts := map[time.Time]int{}

@@ -6,7 +6,8 @@
 //
 // A primary adds each snapshot time to its timeline before it sends the snapshot, and the timeline moves with the data. If a copy's
 // snapshot is not in the primary's timeline, the copy has data that the primary lacks. This happens when the primary's host was restored
-// from a backup, its volume was recreated, or an older copy was promoted.
+// from a backup, its volume was recreated, or an older copy was promoted. Updates in which nothing has changed extend the timeline too,
+// but are saved only now and then.
 //
 // # Lineage
 //
