@@ -43,9 +43,9 @@ func TestDockerDeployFromALaptop(t *testing.T) {
 	admin, ci := with(printed(vps1, "orch token --api")), with(printed(vps1, "orch api-token create ci --role deploy --project ci"))
 
 	says(t, "a build without the token of an admin", laptop.types(ctx, ci+"deploy -p ci built.yaml").stderr, "requires an admin token")
-	laptop.must(ci + "deploy -p ci steps.yaml")
-	laptop.prints(ctx, ci+"logs ci-web", 1, "hello from the laptop")
 	laptop.must(admin + "deploy -p steps steps.yaml")
+	laptop.must(ci + "deploy -p ci steps.yaml") // the same files as another project
+	laptop.prints(ctx, ci+"logs ci-web", 1, "hello from the laptop")
 	for _, volume := range []string{"ci_data", "steps_data"} {
 		if got := printed(vps1, "docker volume ls -q") + "\n" + printed(vps2, "docker volume ls -q"); strings.Count(got, volume) != 1 {
 			t.Errorf("the engines have the volumes %q, want %s once", got, volume)
