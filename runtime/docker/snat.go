@@ -46,12 +46,12 @@ func (d *Driver) newNetworkGateway(ctx context.Context, g runtime.Gateway, subne
 // BridgeAddress implements [runtime.BridgeGateway].
 func (n *networkGateway) BridgeAddress() netip.Addr { return n.bridge }
 
-// Dial connects to a TCP port of a task, with client as the source address if that is possible. If the task refuses the connection, its
+// Dial connects to a TCP port of a task, with client as the source address if that is possible. If the task refuses a known port, its
 // ports are polled again at once.
 func (n *networkGateway) Dial(ctx context.Context, client, to netip.AddrPort) (net.Conn, error) {
 	c, err := n.dial(ctx, client, to)
-	if errors.Is(err, syscall.ECONNREFUSED) && to.Port() != runtime.ProbePort {
-		n.listens.NoteRefused(to.Addr())
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		n.listens.NoteRefused(to)
 	}
 	return c, err
 }

@@ -15,9 +15,11 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // Bounds for the pauses between two polls of a task's TCP ports.
@@ -25,6 +27,14 @@ const (
 	leastPause = 250 * time.Millisecond
 	mostPause  = 2 * time.Second
 	fullPause  = 5 * time.Minute // the longest time between two full polls, which read all sockets
+)
+
+// A task has settled once it is settledAge old and listens. Its unconnected sockets are then counted only after settledPause, or when its
+// total of sockets changes. That total is still read at every poll, because domains, older nodes and nodes without root reach only the
+// ports that a poll has found.
+const (
+	settledAge   = 2 * time.Minute
+	settledPause = 10 * time.Second
 )
 
 // Tracker knows on which ports the running tasks of a node listen. It is safe for concurrent use.
@@ -45,6 +55,8 @@ type task struct {
 	loopback     int       // how many of its TCP sockets listened on the loopback device at the last full poll
 	sockets      int       // how many TCP sockets listened on any device at the last full poll
 	lastFullPoll time.Time // when all its TCP sockets were last read
+	total        int       // how many sockets of any kind it had at lastCount
+	lastCount    time.Time // when a poll last went beyond that total
 	nextPoll     time.Time // when its TCP ports are due to be polled again
 
 	udpPorts    []uint16  // the UDP ports on which it listened at lastUDPPoll
@@ -88,13 +100,12 @@ func (s *Tracker) wake() {
 	}
 }
 
-// NoteRefused tells the Tracker that the task at address has refused a connection. Its known ports may be out of date, so it gets a full
-// poll at once.
-func (s *Tracker) NoteRefused(address netip.Addr) {
+// NoteRefused tells the Tracker that a task has refused a connection. If the port was known as open, the task gets a full poll at once.
+func (s *Tracker) NoteRefused(at netip.AddrPort) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range s.tasks {
-		if t.address == address {
+		if t.address == at.Addr() && slices.Contains(t.ports, at.Port()) {
 			t.nextPoll, t.lastFullPoll = time.Time{}, time.Time{}
 			s.wake()
 		}
@@ -122,7 +133,7 @@ func (s *Tracker) pollDue(now time.Time) (news bool, next time.Time) {
 	s.mu.Lock()
 	tasks := slices.Collect(maps.Values(s.tasks))
 	s.mu.Unlock()
-	next = now.Add(mostPause)
+	next = now.Add(fullPause) // Fill wakes Run for a new task
 	for _, t := range tasks {
 		s.mu.Lock() // for each of them, so that List need not wait for all
 		if !t.nextPoll.After(now) {
@@ -155,13 +166,13 @@ func (t *task) fullPauseAt(age time.Duration) time.Duration {
 }
 
 // poll updates the TCP ports on which the task listens. A full poll reads all sockets, which takes the kernel milliseconds, since it
-// goes through a table of the whole machine. The kernel's counters cost nothing. So poll skips the full poll for a while if as many
+// goes through a table of the whole machine. The kernel's counters cost little. So poll skips the full poll for a while if as many
 // sockets are unconnected as listened before: those are nearly always the same ones.
 func (t *task) poll(now time.Time) {
 	age := now.Sub(t.firstPoll) // not since startedAt: the clock may be set back
-	t.nextPoll = now.Add(pauseAt(age))
+	t.nextPoll = time.Now().Add(timing.OnGrid(pauseAt(age)))
 	folder := "/proc/" + strconv.Itoa(t.pid) + "/net/"
-	if now.Sub(t.lastFullPoll) < t.fullPauseAt(age) && countUnconnected(folder) == t.sockets {
+	if now.Sub(t.lastFullPoll) < t.fullPauseAt(age) && t.looksUnchanged(folder, now) {
 		return
 	}
 	ports := []uint16{} // nil would mean that nobody knows
@@ -183,10 +194,25 @@ func (t *task) poll(now time.Time) {
 	t.ports = slices.Compact(ports)
 }
 
+// looksUnchanged reports whether the kernel's counters in folder, which is /proc/PID/net/, agree with the last full poll.
+func (t *task) looksUnchanged(folder string, now time.Time) bool {
+	sockstat := readStart(folder + "sockstat")
+	total := firstNumber(strings.TrimPrefix(sockstat, "sockets: used "))
+	hasSettled := len(t.ports) > 0 && now.Sub(t.firstPoll) >= settledAge
+	isRecent := now.Sub(t.lastCount) < settledPause && t.lastCount.After(t.lastFullPoll)
+	if hasSettled && isRecent && total > 0 && total == t.total {
+		return true
+	}
+
+	t.total = total
+	t.lastCount = now
+	return countUnconnected(folder, sockstat) == t.sockets
+}
+
 // countUnconnected returns how many TCP sockets of a network namespace are open but not connected: those that listen, and briefly those
-// that open or close a connection. folder is /proc/PID/net/. It returns -1 if the kernel does not say.
-func countUnconnected(folder string) int {
-	_, v4, _ := strings.Cut(readStart(folder+"sockstat"), "\nTCP: inuse ")
+// that open or close a connection. folder is /proc/PID/net/, and sockstat is that file in it. It returns -1 if the kernel does not say.
+func countUnconnected(folder, sockstat string) int {
+	_, v4, _ := strings.Cut(sockstat, "\nTCP: inuse ")
 	_, v6, _ := strings.Cut(readStart(folder+"sockstat6"), "TCP6: inuse ")
 	_, tcp, _ := strings.Cut(readStart(folder+"snmp"), "\nTcp: ")
 	heads, values, _ := strings.Cut(tcp, "\nTcp: ")
@@ -200,14 +226,14 @@ func countUnconnected(folder string) int {
 
 // readStart returns the first 4 KiB of a file, which are all of a short one in /proc.
 func readStart(path string) string {
-	f, err := os.Open(path)
+	fd, err := syscall.Open(path, syscall.O_RDONLY|syscall.O_CLOEXEC, 0) // an os.File would double the system calls
 	if err != nil {
 		return ""
 	}
-	defer f.Close()
+	defer syscall.Close(fd)
 	var b [4096]byte
-	n, _ := f.Read(b[:])
-	return string(b[:n])
+	n, _ := syscall.Read(fd, b[:])
+	return string(b[:max(n, 0)])
 }
 
 // firstNumber returns the number with which text begins, or 0.

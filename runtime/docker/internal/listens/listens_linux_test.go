@@ -2,6 +2,7 @@ package listens
 
 import (
 	"net"
+	"net/netip"
 	"os"
 	"runtime"
 	"slices"
@@ -38,6 +39,45 @@ func TestPoll(t *testing.T) {
 		l.Close()
 		if got, want := polled.ports, []uint16{step.port}; !slices.Equal(got, want) {
 			t.Errorf("got the ports %d, want %d", got, want)
+		}
+	}
+}
+
+// TestSettledTask checks that the cheaper polls of an old task find a new port at once, and that only the refusal of a known port causes a
+// full poll.
+func TestSettledTask(t *testing.T) {
+	runtime.LockOSThread() // never unlocked, so that the thread ends with the test
+	if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
+		t.Skipf("no network namespace for user %d: %v", os.Geteuid(), err)
+	}
+	now := time.Now()
+	polled := &task{pid: syscall.Gettid(), firstPoll: now.Add(-time.Hour)}
+	var want []uint16
+	for _, port := range []uint16{80, 81} {
+		l, err := net.ListenTCP("tcp4", &net.TCPAddr{Port: int(port)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { l.Close() })
+		want = append(want, port)
+		for range 3 {
+			now = now.Add(mostPause)
+			polled.poll(now)
+			if !slices.Equal(polled.ports, want) {
+				t.Errorf("got the ports %d, want %d", polled.ports, want)
+			}
+		}
+		if polled.lastCount.Equal(now) {
+			t.Error("got a count of unconnected sockets while nothing changed, want none")
+		}
+	}
+
+	tracker := NewTracker()
+	tracker.tasks["id"] = polled
+	for _, port := range []uint16{82, 81} {
+		tracker.NoteRefused(netip.AddrPortFrom(polled.address, port))
+		if got, want := polled.lastFullPoll.IsZero(), port == 81; got != want {
+			t.Errorf("a full poll is due after a refusal of port %d: got %t, want %t", port, got, want)
 		}
 	}
 }
