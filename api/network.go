@@ -87,6 +87,10 @@ type ServiceTask struct {
 	UDPPorts []int  `json:"udp_ports,omitempty"` // UDP ports on which the task receives datagrams, sorted
 	Ready    bool   `json:"ready"`               // whether the task receives new connections
 	Reason   string `json:"reason,omitempty"`    // why the task is not ready, or is used only when no other task is ready
+
+	// These fields are for a node's own proxy, and are not sent to clients.
+	AwaitsPort  bool `json:"-"` // the task is ready as soon as it listens on a port
+	HasSidecars bool `json:"-"` // some of Ports may belong to other containers
 }
 
 // Project returns the project of j, or "" if that is [DefaultProject].

@@ -3,8 +3,10 @@ package runtime
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"net/netip"
+	"time"
 )
 
 // NetworkDriver is a Driver whose tasks have a network of their own on this machine, in which orch
@@ -52,6 +54,16 @@ type TranslatingGateway interface {
 	PreservesAddress(client netip.Addr) bool
 }
 
+// HoldTime is how long a [HeldClient] waits at least. Soon after that, the kernel refuses it.
+const HoldTime = 2500 * time.Millisecond
+
+// A HeldClient is connecting to a TCP port of the gateway that has no listener, and has had no answer yet.
+type HeldClient struct {
+	From, To netip.AddrPort
+	// Accept completes the handshake. It may be called once.
+	Accept func(context.Context) (net.Conn, error)
+}
+
 // Gateway opens sockets in the network of the tasks. Its methods are safe for concurrent use.
 type Gateway interface {
 	// Addresses returns the addresses of the gateway. It listens on all but the last one, which is for
@@ -62,6 +74,10 @@ type Gateway interface {
 	Listen(netip.AddrPort) (net.Listener, error)
 	// ListenPacket is like Listen for UDP.
 	ListenPacket(netip.AddrPort) (net.PacketConn, error)
+	// Hold calls serve in a new goroutine for each client of a TCP port without a listener. The client is refused if serve returns without
+	// accepting it. That lasts until another agent calls Hold, or the result is closed, which waits for the calls of serve. Hold requires
+	// root and support by the kernel.
+	Hold(serve func(HeldClient)) (io.Closer, error)
 	// Dial connects to a TCP port of a task, or of the gateway's own loopback. The task sees the address of
 	// client, if client is valid and that is possible, and otherwise one of the gateway.
 	Dial(ctx context.Context, client, to netip.AddrPort) (net.Conn, error)

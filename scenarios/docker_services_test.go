@@ -52,6 +52,7 @@ func TestDockerServices(t *testing.T) {
 	b.prints(ctx, tiny+" get 203.0.113.8:26", 1, "PROXY TCP4 203.0.113.8 203.0.113.8 ")
 	b.prints(ctx, tiny+" get [::1]:26", 1, "PROXY TCP6 ::1 ::1 ")
 
+	usePassivePorts(ctx, t, a, b, tiny)
 	findNames(ctx, t, a, b, tiny)
 	deploySameName(ctx, t, a, b)
 

@@ -188,17 +188,21 @@ func askToListen[T io.Closer](g *client, network string, at netip.AddrPort, use 
 	return l, what, nil
 }
 
-// drop closes a listening socket in the agent, and then in the gateway. what is its key, such as "tcp 172.18.8.2:80". If the connection
-// has ended, the socket is closed here already, and the next agent may have it.
+// drop closes a listening socket in the gateway, and then in the agent, which accepts clients until the last moment. what is its key, such
+// as "tcp 172.18.8.2:80". If the connection has ended, the socket is closed here already, and the next agent may have it.
 func (g *client) drop(what string) error {
-	err := g.detach(what)
-	if errors.Is(err, net.ErrClosed) {
-		return err
+	g.mu.Lock()
+	isOpen := g.open[what] != nil
+	g.mu.Unlock()
+	if !isOpen {
+		return net.ErrClosed
 	}
-	if _, gone := g.request("close " + what); gone != nil && !errors.Is(gone, errEnded) {
-		err = errors.Join(err, gone)
+
+	_, err := g.request("close " + what)
+	if errors.Is(err, errEnded) {
+		err = nil
 	}
-	return err
+	return errors.Join(err, g.detach(what))
 }
 
 // detach is like drop, but leaves the socket open in the gateway.

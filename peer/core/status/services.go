@@ -200,7 +200,9 @@ func serviceTasks(w *world.World, job *record.Job) ([]api.ServiceTask, *reason.R
 	// service's name. Also use those whose node is probably back.
 	if !anyReady(list.tasks) {
 		for _, i := range list.fallbacks {
-			list.tasks[i].Ready = true
+			task := &list.tasks[i]
+			task.Ready = len(task.Ports) > 0 || len(list.udpPorts) > 0
+			task.AwaitsPort = !task.Ready
 		}
 	}
 	return list.tasks, list.firstReason
@@ -280,6 +282,9 @@ func (l *serviceTaskList) add(w *world.World, inst instance) (ready bool) {
 		UDPPorts: udpPorts,
 		Ready:    why == nil,
 		Reason:   why.String(),
+
+		AwaitsPort:  why.Is(reason.NotListening),
+		HasSidecars: len(w.Index.Sidecars[l.job.Spec.Name]) > 0,
 	}
 	l.tasks = append(l.tasks, task)
 	return task.Ready
@@ -373,8 +378,7 @@ func servesBeforeHealthy(w *world.World, job *record.Job, assignment *record.Ass
 		return false
 	}
 
-	hasOpenPort := assignment.OpenPorts != "" || len(job.Spec.UDPPorts()) > 0
-	if !hasOpenPort || !w.Node(assignment.Owner()).TakesConnections() {
+	if !w.Node(assignment.Owner()).TakesConnections() {
 		return false
 	}
 

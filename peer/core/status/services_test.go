@@ -93,6 +93,32 @@ func TestTasksThatTakeConnections(t *testing.T) {
 	}
 }
 
+func TestTasksThatAwaitAPort(t *testing.T) {
+	old := &record.OldInstance{StartedAt: time.Unix(1, 0), Epoch: 1, Node: "a", ContainerID: "c1", OpenPorts: "80"}
+	for name, tt := range map[string]struct {
+		on     string
+		change func(*record.Assignment)
+		want   bool
+	}{
+		"it runs":             {"b", func(*record.Assignment) {}, true},
+		"no check has passed": {"b", func(a *record.Assignment) { a.Health = runtime.HealthStarting }, true},
+		"it was healthy":      {"b", func(a *record.Assignment) { a.Health, a.HealthyAt = runtime.Unhealthy, time.Unix(1, 0) }, false},
+		"it is stopping":      {"b", func(a *record.Assignment) { a.State = api.Stopping }, false},
+		"the old one serves":  {"b", func(a *record.Assignment) { a.ReplacedHash, a.OldInstance = "old", old }, false},
+		"its node has failed": {"c", func(*record.Assignment) {}, false},
+	} {
+		s := nodetest.NewServiceNode(t, time.Now())
+		s.Runs(s.Table.Job("web"), tt.on, func(a *record.Assignment) {
+			a.OpenPorts = ""
+			tt.change(a)
+		})
+		tasks := s.Service("web").Tasks
+		if got := tasks[len(tasks)-1]; got.AwaitsPort != tt.want || got.Ready {
+			t.Errorf("%s: got %+v, want an unready task with AwaitsPort %t", name, got, tt.want)
+		}
+	}
+}
+
 // A task gets datagrams on the UDP ports that its job names, whether or not it listens on a TCP port. Nodes of the
 // second release carry none.
 func TestTasksThatGetDatagrams(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
 	"github.com/exitae337/orchestergo/peer/internal/network/mesh"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // gateway stands for a runtime.Gateway. All its sockets are on the loopback of this machine, on free
@@ -26,9 +27,10 @@ type gateway struct {
 	mu     sync.Mutex
 	real   map[string]string // "tcp 10.7.8.1:80" → "127.0.0.1:34567"
 	open   []io.Closer
-	last   func(at netip.AddrPort) // called before a TCP port is closed, if it is not nil
-	left   bool                    // by the agent
-	closed []string                // ports that were closed before it was left
+	last   func(at netip.AddrPort)  // called before a TCP port is closed, if it is not nil
+	left   bool                     // by the agent
+	closed []string                 // ports that were closed before it was left
+	held   func(runtime.HeldClient) // from Hold
 }
 
 func newGateway(prefix, resolver string) *gateway {
@@ -149,11 +151,50 @@ var errRefused = errors.New("connection refused")
 func (g *gateway) connect(ctx context.Context, network string, to netip.AddrPort) (net.Conn, error) {
 	g.mu.Lock()
 	real := g.real[network+" "+to.String()]
+	held := g.held
 	g.mu.Unlock()
+	if real == "" && network == "tcp" && held != nil {
+		return connectHeld(to, held)
+	}
 	if real == "" {
 		return nil, errRefused
 	}
 	return new(net.Dialer).DialContext(ctx, network, real)
+}
+
+func (g *gateway) Hold(serve func(runtime.HeldClient)) (io.Closer, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.held = serve
+	return io.NopCloser(nil), nil
+}
+
+// connectHeld connects to a port without a listener, if serve accepts that.
+func connectHeld(to netip.AddrPort, serve func(runtime.HeldClient)) (net.Conn, error) {
+	connected := make(chan net.Conn, 1)
+	accept := func(context.Context) (net.Conn, error) {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return nil, err
+		}
+		defer l.Close()
+		client, err := net.Dial("tcp", l.Addr().String())
+		if err != nil {
+			return nil, err
+		}
+		connected <- client
+		return l.Accept()
+	}
+	go func() {
+		defer close(connected)
+		serve(runtime.HeldClient{From: netip.MustParseAddrPort("127.0.0.1:1"), To: to, Accept: accept})
+	}()
+
+	client := <-connected
+	if client == nil {
+		return nil, errRefused
+	}
+	return client, nil
 }
 
 // fleet has the tasks of a cluster. Each answers a connection with its name, and then with what it was

@@ -22,8 +22,9 @@ type gateway struct {
 	stop context.CancelFunc
 
 	// Mesh.mu guards these.
-	kept  map[endpoint]bool // the ingress ports of which it has a duplicate
-	swept bool              // it has closed those of earlier agents that are not needed
+	kept        map[endpoint]bool  // the ingress ports of which it has a duplicate
+	swept       bool               // it has closed those of earlier agents that are not needed
+	stopHolding context.CancelFunc // nil until holdUnlisted has run
 }
 
 // runs reports whether there is a gateway that has not ended.

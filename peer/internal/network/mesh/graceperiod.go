@@ -37,8 +37,11 @@ func (t *table) closingAfter(changed map[string]*api.NamedService, now time.Time
 	closing := map[servicePort]time.Time{}
 	maps.Copy(closing, t.closing)
 	for job, s := range changed {
-		for _, port := range portsOf(t.jobs.Get(job)) {
-			closing[port] = now
+		before := t.jobs.Get(job)
+		for _, port := range portsOf(before) {
+			if !closedByTask(port, before, s) {
+				closing[port] = now
+			}
 		}
 		for _, port := range portsOf(s) {
 			delete(closing, port)
@@ -51,6 +54,22 @@ func (t *table) closingAfter(changed map[string]*api.NamedService, now time.Time
 		return isRemoved || now.Sub(since) >= portGracePeriod
 	})
 	return closing
+}
+
+// closedByTask reports whether a service has lost a TCP port because a task has closed it, and keeps serving others. Clients have no
+// replacement to wait for then.
+func closedByTask(port servicePort, before, after *api.NamedService) bool {
+	if port.udp || after == nil || slices.Contains(after.Ports, port.port) {
+		return false
+	}
+
+	hadPort := map[string]bool{}
+	for _, t := range before.Tasks {
+		hadPort[t.Task] = t.Ready && slices.Contains(t.Ports, port.port)
+	}
+	return slices.ContainsFunc(after.Tasks, func(t api.ServiceTask) bool {
+		return hadPort[t.Task] && t.Ready && len(t.Ports) > 0 && !t.HasSidecars
+	})
 }
 
 // withRecentPorts returns the services, with the ports added that are in their grace period.

@@ -48,6 +48,7 @@ func (m *Mesh) listen(p *plan) {
 			m.cfg.Log.WithField("service", p.nameOf(p.endpoints[at])).Warn(fault + "; trying again every few seconds")
 		}
 	}
+	m.holdUnlisted()
 	m.syncKept()
 	m.publishListenErrors(p)
 }

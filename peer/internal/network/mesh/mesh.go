@@ -84,6 +84,7 @@ type Mesh struct {
 	admission   *admission
 	strangers   *fairlimit.Limit                   // connections and queries that wait until their task is known
 	connections *fairlimit.Limit                   // connections to services, with those that wait for a task to answer
+	unlisted    *fairlimit.Limit                   // dials to ports that their tasks do not list
 	sessions    *fairlimit.Limit                   // UDP sessions
 	sockets     chan struct{}                      // semaphore for calls of DialPacket that use the gateway
 	queries     *fairlimit.Limit                   // DNS queries that wait, as for servers outside the cluster
@@ -123,6 +124,7 @@ func Open(cfg Config) *Mesh {
 	m.queries, m.clients = fairlimit.New(maxQueries(fileLimit())), fairlimit.New(maxQueries(fileLimit()))
 	m.admission = newAdmission()
 	m.strangers = fairlimit.New(maxStrangers)
+	m.unlisted = fairlimit.New(maxUnlistedDials)
 	m.forwardTimeout = forwardTimeout
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	m.backends.all = map[backendKey]*backend{}

@@ -38,7 +38,7 @@ type link = balancer.Link[*backend, Conn]
 // ends, so does the connection.
 func (m *Mesh) proxy(ctx context.Context, client net.Conn, p endpoint) {
 	plan := m.plan.Load()
-	t, open := plan.endpoints[p]
+	t, open := plan.targetOf(p)
 	if !open { // it is being closed
 		reset(client)
 		return
@@ -80,6 +80,12 @@ func (m *Mesh) join(ctx context.Context, client net.Conn, user string, t target,
 		return err
 	}
 	stop() // from here on, Join does it
+	m.relay(ctx, from, task, t, name)
+	return nil
+}
+
+// relay copies between a client and a task until the connection has ended, and counts that for the named service.
+func (m *Mesh) relay(ctx context.Context, from Conn, task *link, t target, name string) {
 	m.traffic.add(name, func(s *Stats) {
 		s.Connections++
 		s.Open++
@@ -89,7 +95,6 @@ func (m *Mesh) join(ctx context.Context, client net.Conn, user string, t target,
 	sent, received := m.cfg.Join(ctx, from, task.Conn, stream.FromClient, stream.FromTask)
 	task.Use.End()
 	m.traffic.add(name, func(s *Stats) { s.Open--; s.Sent += sent; s.Received += received })
-	return nil
 }
 
 // Client is who connects to a task.
@@ -155,6 +160,9 @@ func (m *Mesh) tryTasks(ctx context.Context, p *plan, client Client, t target) (
 		}
 		return conn, nil
 	})
+	if c == nil {
+		c = m.dialUnlisted(ctx, client, s, port)
+	}
 	if c != nil {
 		return c, false, nil
 	}

@@ -27,6 +27,8 @@
 //	greet PORT   answer each TCP connection with the address of its client, until it is ended
 //	who PORT     answer each TCP connection with the name of its task, until it is ended
 //	repeat PORT  answer each TCP connection with the first line that it sends, until it is ended
+//	passive PORT for each TCP connection, open port 21100 for one client, as an FTP server does
+//	download ADDRESS  be a client of that a hundred times
 //	echo PORT    send back all that comes by TCP or UDP, until it is ended
 //	serve PORT   answer HTTP requests with the status in their path, such as /503, until it is ended
 //	site PORT    serve a web application, which names its task and client; /page opens a WebSocket, /bytes/N has N bytes,
@@ -212,6 +214,10 @@ func doServer(step, word string) error {
 		}))
 	case "greet":
 		return listen(word, func(c net.Conn) string { return c.RemoteAddr().String() })
+	case "passive":
+		return listen(word, openPassivePort)
+	case "download":
+		return download(word)
 	case "repeat":
 		return listen(word, func(c net.Conn) string {
 			line, _ := bufio.NewReader(c).ReadString('\n')
