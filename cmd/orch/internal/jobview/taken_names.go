@@ -25,7 +25,9 @@ func (w Write) takenNames(ctx context.Context, c console.Client) {
 		return
 	}
 
-	runs := func(job api.Job) bool { return job.Replicas > 0 && (job.Status == nil || job.Status.State != api.JobStopped) }
+	runs := func(job api.Job) bool {
+		return job.Replicas > 0 && (job.Status == nil || job.Status.State != api.JobStopped)
+	}
 	var cluster rights.Cluster
 	for _, job := range all {
 		cluster.Jobs = append(cluster.Jobs, rights.Job{Versions: []*api.Job{&job}, Created: job.CreatedAt.UnixMilli(), Runs: runs(job)})
