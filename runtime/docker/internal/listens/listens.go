@@ -22,19 +22,12 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// Bounds for the pauses between two polls of a task's TCP ports.
+// Bounds for the pauses between two polls of a task's TCP ports. They stay short for old tasks too, because domains, older nodes and nodes
+// without root reach only the ports that a poll has found.
 const (
 	leastPause = 250 * time.Millisecond
 	mostPause  = 2 * time.Second
 	fullPause  = 5 * time.Minute // the longest time between two full polls, which read all sockets
-)
-
-// A task has settled once it is settledAge old and listens. Its unconnected sockets are then counted only after settledPause, or when its
-// total of sockets changes. That total is still read at every poll, because domains, older nodes and nodes without root reach only the
-// ports that a poll has found.
-const (
-	settledAge   = 2 * time.Minute
-	settledPause = 10 * time.Second
 )
 
 // Tracker knows on which ports the running tasks of a node listen. It is safe for concurrent use.
@@ -55,8 +48,6 @@ type task struct {
 	loopback     int       // how many of its TCP sockets listened on the loopback device at the last full poll
 	sockets      int       // how many TCP sockets listened on any device at the last full poll
 	lastFullPoll time.Time // when all its TCP sockets were last read
-	total        int       // how many sockets of any kind it had at lastCount
-	lastCount    time.Time // when a poll last went beyond that total
 	nextPoll     time.Time // when its TCP ports are due to be polled again
 
 	udpPorts    []uint16  // the UDP ports on which it listened at lastUDPPoll
@@ -172,7 +163,7 @@ func (t *task) poll(now time.Time) {
 	age := now.Sub(t.firstPoll) // not since startedAt: the clock may be set back
 	t.nextPoll = time.Now().Add(timing.OnGrid(pauseAt(age)))
 	folder := "/proc/" + strconv.Itoa(t.pid) + "/net/"
-	if now.Sub(t.lastFullPoll) < t.fullPauseAt(age) && t.looksUnchanged(folder, now) {
+	if now.Sub(t.lastFullPoll) < t.fullPauseAt(age) && countUnconnected(folder) == t.sockets {
 		return
 	}
 	ports := []uint16{} // nil would mean that nobody knows
@@ -194,25 +185,10 @@ func (t *task) poll(now time.Time) {
 	t.ports = slices.Compact(ports)
 }
 
-// looksUnchanged reports whether the kernel's counters in folder, which is /proc/PID/net/, agree with the last full poll.
-func (t *task) looksUnchanged(folder string, now time.Time) bool {
-	sockstat := readStart(folder + "sockstat")
-	total := firstNumber(strings.TrimPrefix(sockstat, "sockets: used "))
-	hasSettled := len(t.ports) > 0 && now.Sub(t.firstPoll) >= settledAge
-	isRecent := now.Sub(t.lastCount) < settledPause && t.lastCount.After(t.lastFullPoll)
-	if hasSettled && isRecent && total > 0 && total == t.total {
-		return true
-	}
-
-	t.total = total
-	t.lastCount = now
-	return countUnconnected(folder, sockstat) == t.sockets
-}
-
 // countUnconnected returns how many TCP sockets of a network namespace are open but not connected: those that listen, and briefly those
-// that open or close a connection. folder is /proc/PID/net/, and sockstat is that file in it. It returns -1 if the kernel does not say.
-func countUnconnected(folder, sockstat string) int {
-	_, v4, _ := strings.Cut(sockstat, "\nTCP: inuse ")
+// that open or close a connection. folder is /proc/PID/net/. It returns -1 if the kernel does not say.
+func countUnconnected(folder string) int {
+	_, v4, _ := strings.Cut(readStart(folder+"sockstat"), "\nTCP: inuse ")
 	_, v6, _ := strings.Cut(readStart(folder+"sockstat6"), "TCP6: inuse ")
 	_, tcp, _ := strings.Cut(readStart(folder+"snmp"), "\nTcp: ")
 	heads, values, _ := strings.Cut(tcp, "\nTcp: ")

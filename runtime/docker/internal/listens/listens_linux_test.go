@@ -43,9 +43,8 @@ func TestPoll(t *testing.T) {
 	}
 }
 
-// TestSettledTask checks that the cheaper polls of an old task find a new port at once, and that only the refusal of a known port causes a
-// full poll.
-func TestSettledTask(t *testing.T) {
+// TestOldTask checks that the next poll of an old task finds a new port, and that only the refusal of a known port causes a full poll.
+func TestOldTask(t *testing.T) {
 	runtime.LockOSThread() // never unlocked, so that the thread ends with the test
 	if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
 		t.Skipf("no network namespace for user %d: %v", os.Geteuid(), err)
@@ -66,9 +65,6 @@ func TestSettledTask(t *testing.T) {
 			if !slices.Equal(polled.ports, want) {
 				t.Errorf("got the ports %d, want %d", polled.ports, want)
 			}
-		}
-		if polled.lastCount.Equal(now) {
-			t.Error("got a count of unconnected sockets while nothing changed, want none")
 		}
 	}
 
