@@ -51,6 +51,7 @@ func TestRealKernel(t *testing.T) {
 	t.Run("OOM scores", m.checkOOMScores)
 	t.Run("isolation", m.checkIsolation)
 	t.Run("reload", m.checkReload)
+	t.Run("new ports", m.checkNewPorts)
 	t.Run("power cut", func(t *testing.T) { checkPowerCut(t, vm) })
 	t.Run("fence", m.checkFence)
 }
@@ -171,6 +172,15 @@ func (m machine) checkReload(t *testing.T) {
 	m.want(t, "cat /proc/"+agentPID+"/oom_score_adj", "-500")
 	m.Await(t, "orch exec app /tiny get db:5432", `db\.0`)
 	m.want(t, processes, before)
+}
+
+// checkNewPorts needs a kernel that has to load the netfilter modules with which the gateway holds clients.
+func (m machine) checkNewPorts(t *testing.T) {
+	m.Must(t, runTask+"--name ftp --network back tiny:1 passive 21")
+	defer m.Must(t, "orch rm ftp")
+	m.Await(t, "orch services | grep ^ftp", `1/1`)
+
+	m.want(t, "orch exec app /tiny download ftp:21", "100 downloads")
 }
 
 func checkPowerCut(t *testing.T, vm *systemdtest.VM) {
