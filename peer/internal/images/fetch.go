@@ -192,10 +192,11 @@ func (i *Images) fetchFromNodes(ctx context.Context, name string, from []Source,
 		return err
 	}
 
-	if !isPinned(name) {
-		if _, err := i.cfg.Engine.FindImage(ctx, name); !errors.Is(err, runtime.ErrNoImage) {
-			return err
-		}
+	if isPinned(name) {
+		return i.name(ctx, image, i.withConfirmedTag(ctx, name, from[0]), from[0])
+	}
+	if _, err := i.cfg.Engine.FindImage(ctx, name); !errors.Is(err, runtime.ErrNoImage) {
+		return err
 	}
 	return i.name(ctx, image, name, from[0])
 }

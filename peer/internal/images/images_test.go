@@ -404,3 +404,22 @@ func TestPush(t *testing.T) {
 		t.Error("Push succeeded although its context has ended")
 	}
 }
+
+func TestFetchCopiesOnlyATagThatTheSourceHas(t *testing.T) {
+	for tag, want := range map[string]string{
+		"app:1":            "app:1",
+		"blog:1":           "blog:orch-ID", // the source has another image with this tag
+		"localhost:5/wiki": "localhost:5/wiki:orch-ID",
+	} {
+		n := newNodes(t, 2)
+		n[1].build("blog:1", 2)
+		id := n[1].build("app:1", 1)
+		n[1].names[tag+"@"+id] = id
+		testkit.Must(t, n[0].Fetch(t.Context(), "app", runtime.Spec{Image: tag + "@" + id, Pull: "never"}, func(api.TaskState, string) {}))
+
+		want = strings.Replace(want, "ID", id[7:19], 1) + "@" + id
+		if got := n[0].names; len(got) != 1 || got[want] != id {
+			t.Errorf("%s: got the names %v, want only %s", tag, got, want)
+		}
+	}
+}

@@ -6,8 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/distribution/reference"
+	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -44,6 +48,23 @@ func (i *Images) name(ctx context.Context, image runtime.Image, name string, sou
 	}
 	i.exchangeIDs(ctx, image, source)
 	return nil
+}
+
+// withConfirmedTag returns the pinned name under which to keep an image from the source. A job can put any tag before a digest, even
+// one that another project runs, so the tag stays only if the source has it on that image. Otherwise the image gets a tag of its own,
+// since docker image prune removes images without one.
+func (i *Images) withConfirmedTag(ctx context.Context, pinned string, source Source) string {
+	tag, digest, _ := strings.Cut(pinned, "@")
+	named, err := reference.ParseNormalizedNamed(tag)
+	if err != nil {
+		return pinned // the engine refuses this name
+	}
+
+	found := i.Find(ctx, tag, []peer.ID{source.Node})
+	if len(found) > 0 && found[0].ID == source.ID {
+		return pinned
+	}
+	return fmt.Sprintf("%s:orch-%.12s@%s", reference.FamiliarName(named), strings.TrimPrefix(source.ID, "sha256:"), digest)
 }
 
 // fetchOnce gets the image of the first source, or waits for a transfer of it that is in progress. It returns the image with its local
