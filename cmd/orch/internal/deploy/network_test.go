@@ -38,3 +38,43 @@ func TestDeployNetworks(t *testing.T) {
 		}
 	}
 }
+
+func TestDeployNetworkOfAContestedName(t *testing.T) {
+	media := api.NamedService{Name: "vpn", Project: "media", Job: "media-vpn", Aliases: []string{"tunnel"}}
+	alias := api.NamedService{Name: "x", Project: "blog", Job: "blog-x", Aliases: []string{"tunnel", "media-vpn"}}
+	job := api.NamedService{Name: "tunnel", Project: "blog", Job: "tunnel"}
+	own := api.NamedService{Name: "vpn", Project: "shop", Job: "shop-vpn", Aliases: []string{"tunnel"}}
+	type deploys = [][]api.NamedService // the services that exist at each deploy
+
+	for what, tt := range map[string]struct {
+		container string
+		deploys   deploys
+		want      string // "" if the deploy is refused
+	}{
+		"a later alias":   {"tunnel", deploys{{media}, {alias, media}}, "media-vpn"},
+		"a later job":     {"tunnel", deploys{{media}, {job, media}}, "media-vpn"},
+		"a late owner":    {"tunnel", deploys{{}, {media}}, "media-vpn"},
+		"the job's name":  {"media-vpn", deploys{{alias, media}}, "media-vpn"},
+		"its own project": {"tunnel", deploys{{alias, own}}, "shop-vpn"},
+		"two aliases":     {"tunnel", deploys{{alias, media}}, ""},
+		"a job and alias": {"tunnel", deploys{{job, media}}, ""},
+	} {
+		t.Run(what, func(t *testing.T) {
+			clitest.Shop(t, `services: {feed: {image: "feed:1", network_mode: "container:`+tt.container+`"}}`)
+			f := clitest.ObedientCluster("")
+			for _, f.ServiceList = range tt.deploys {
+				if tt.want == "" {
+					runDeploy(t, f).Want(t, exit.Error, "matches several jobs", "media-vpn")
+					return
+				}
+				runDeploy(t, f).Want(t, exit.Done)
+			}
+
+			i, err := f.Find("shop-feed")
+			testkit.Must(t, err)
+			if got := f.JobList[i].NetworkOf(); got != tt.want {
+				t.Errorf("got the network of %s, want that of %s", got, tt.want)
+			}
+		})
+	}
+}

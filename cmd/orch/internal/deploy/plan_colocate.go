@@ -165,7 +165,9 @@ func (pc *placer) findNetworkOwners(ctx context.Context, c console.Client) error
 				return fmt.Errorf("cannot resolve the network_mode of service %s: %w", s.Name, err)
 			}
 		}
-		pc.resolveNetworkOwner(s, known)
+		if err := pc.resolveNetworkOwner(s, known); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -179,21 +181,36 @@ func listServices(ctx context.Context, c console.Client) ([]api.NamedService, er
 
 // resolveNetworkOwner replaces a container name in the service's network mode with the name of the container's job. It
 // warns if no such job exists yet.
-func (pc *placer) resolveNetworkOwner(s *compose.Service, known []api.NamedService) {
+func (pc *placer) resolveNetworkOwner(s *compose.Service, known []api.NamedService) error {
 	name := s.Job.NetworkOf()
-	isJobName := slices.ContainsFunc(known, func(other api.NamedService) bool { return other.Job == name })
-	if isJobName {
-		return
-	}
+	stored := pc.plan.stored[compose.JobName(pc.plan.Project, s.Name)]
 
-	// A container name is an alias of its service.
+	// A container name is an alias of its service. Any project can choose any alias, or a job name without its prefix, so these come last.
+	var deployed, exact, own, foreign []string
 	for _, other := range known {
-		for _, alias := range other.Aliases {
-			if strings.EqualFold(alias, name) {
-				s.Job.NetworkMode = "job:" + other.Job
-				return
-			}
+		hasAlias := slices.ContainsFunc(other.Aliases, func(alias string) bool { return strings.EqualFold(alias, name) })
+		switch {
+		case other.Job != name && !hasAlias:
+		case other.Job == stored.NetworkOf():
+			deployed = append(deployed, other.Job)
+		case other.Job == name && (other.Name != name || other.Project == ""):
+			exact = append(exact, other.Job)
+		case other.Project == s.Job.Project():
+			own = append(own, other.Job)
+		default:
+			foreign = append(foreign, other.Job)
 		}
 	}
-	pc.report.Warnf("%s will not start until job %s exists, because it uses that job's network", s.Name, name)
+
+	owners := slices.Concat(deployed, exact, own, foreign)
+	switch {
+	case len(owners) == 0:
+		pc.report.Warnf("%s will not start until job %s exists, because it uses that job's network", s.Name, name)
+	case len(owners) > 1 && len(owners) == len(foreign):
+		return fmt.Errorf("network_mode container:%s of service %s matches several jobs (%s); use the name of the job instead",
+			name, s.Name, strings.Join(owners, ", "))
+	default:
+		s.Job.NetworkMode = "job:" + owners[0]
+	}
+	return nil
 }
