@@ -27,6 +27,7 @@ type archivedJob struct {
 	packed     []byte     // a packedJob as JSON, deflated
 	dictionary []byte     // see [Index.dictionary]
 	batch      *PastBatch // nil for a service
+	hasUploads bool       // a version may use an uploaded directory
 
 	// Fields of the tombstone that its record lacks.
 	count     *record.Count
@@ -81,14 +82,16 @@ func (x *Index) Archive(names []string, now time.Time, isQueued func(*api.Job) b
 	// Errors in writing are found by reading the result back.
 	deflater, _ := flate.NewWriterDict(nil, flate.DefaultCompression, x.dictionary)
 	for _, name := range due[:min(len(due), maxArchivedAtOnce)] {
+		packed := x.pack(name)
 		var deflated bytes.Buffer
 		deflater.Reset(&deflated)
-		_, _ = deflater.Write(x.pack(name))
+		_, _ = deflater.Write(packed)
 		_ = deflater.Close()
 
 		job := x.Job(name)
 		archived := &archivedJob{dictionary: x.dictionary, count: job.Count, schedule: job.Schedule, nextRunAt: job.NextRunAt}
 		archived.packed = bytes.Clone(deflated.Bytes()) // the buffer has spare capacity
+		archived.hasUploads = bytes.Contains(packed, []byte(api.FilesImage))
 		if archived.unpack().tombstone == nil {
 			continue // what cannot be read back stays decoded
 		}

@@ -244,7 +244,7 @@ func (x *Index) ProjectOfVolume(name string) string {
 	return ""
 }
 
-// HasUsedImage reports whether a job of the token's projects runs or mounts the image, in any version that a rollback can restore.
+// HasUsedImage reports whether a job of the token's projects runs or mounts the uploaded image, in any version that a rollback can restore.
 func (x *Index) HasUsedImage(token api.Token, image string) bool {
 	uses := func(spec *api.Job) bool {
 		return spec != nil && token.Has(*spec) && (spec.Image == image || slices.Contains(spec.Images(), image))
@@ -258,6 +258,17 @@ func (x *Index) HasUsedImage(token api.Token, image string) bool {
 	}
 	for _, released := range x.ReleasedJobs {
 		if uses(&released.Spec) {
+			return true
+		}
+	}
+
+	// The archive comes last, because it has to be decoded.
+	for archived := range x.archive.Values() {
+		if !archived.hasUploads {
+			continue
+		}
+		job := archived.unpack()
+		if uses(&job.tombstone.Spec) || uses(job.tombstone.Previous) || slices.ContainsFunc(job.versions, versionUses) {
 			return true
 		}
 	}
