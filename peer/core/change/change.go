@@ -139,6 +139,9 @@ func (e *Editor) validateVersion(ch Change, old, next *record.Job, now time.Time
 	if err := e.checkStartPermitted(ch, old, next); err != nil {
 		return err
 	}
+	if err := e.checkAwaitsNoForeignPort(ch, old, next, now); err != nil {
+		return err
+	}
 
 	// Fields written by a newer version of orch cannot simply be copied, because they may conflict with the change.
 	// Refusing is safe, since the node that wrote them can still make the change.

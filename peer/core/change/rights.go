@@ -3,6 +3,7 @@ package change
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -46,6 +47,30 @@ func (e *Editor) checkStartPermitted(ch Change, old, next *record.Job) error {
 		return nil
 	}
 	return e.Index.Rights().CheckStart(*ch.By, &next.Spec)
+}
+
+// checkAwaitsNoForeignPort returns a Forbidden error if a token's write makes tasks wait for another project's host port, which they
+// would take as soon as its holder restarts. Tasks that already wait may continue to.
+func (e *Editor) checkAwaitsNoForeignPort(ch Change, old, next *record.Job, now time.Time) error {
+	if !isRestricted(ch.By) || !next.ShouldRun() || len(next.Spec.HostPorts()) == 0 {
+		return nil
+	}
+
+	w := e.World(now)
+	waiting, holder := w.TasksAwaitingForeignPort(*ch.By, next)
+
+	// A token may always start a job as an admin wrote it.
+	allowed := 0
+	keepsPorts := jobExists(old) && slices.Equal(old.Spec.HostPorts(), next.Spec.HostPorts())
+	if keepsPorts && (old.ShouldRun() || limitingToken(ch, old, next) == nil) {
+		allowed, _ = w.TasksAwaitingForeignPort(*ch.By, old)
+	}
+	if waiting <= allowed {
+		return nil
+	}
+	return api.Errorf(api.Forbidden, "job %s already publishes a host port of job %s on a node that both need, and token %s is limited to %s",
+		holder, next.Spec.Name, ch.By.Name, strings.Join(ch.By.Projects, ", ")).
+		WithHint("choose another port or node, or ask an admin to make this change")
 }
 
 // isRestricted reports whether the token's permissions are limited. Admins and orch itself (nil) may do anything.

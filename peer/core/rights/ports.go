@@ -80,7 +80,7 @@ func (claim portClaim) conflictWith(job Job) string {
 	for _, held := range portClaimsOf(job.current()) {
 		switch {
 		case !held.Collides(claim.Port):
-		case !held.Ingress() && !claim.Ingress(): // the jobs can run on different nodes
+		case !held.Ingress() && !claim.Ingress(): // the jobs can run on different nodes, which package change checks
 		case held.Ingress() && claim.Ingress() && job.Runs: // refused for all users, with another error
 		case held.forDomains:
 			return "serves a domain, which reserves"

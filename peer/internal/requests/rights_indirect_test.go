@@ -103,9 +103,70 @@ func TestClusterTokenAndUploadedFiles(t *testing.T) {
 			c.Did(n.Agent.Put(ci, plain, o))
 			c.Pass(time.Minute)
 		}
-		c.RestartAll()
+		c.Restart(c.Nodes...)
 		c.Pass(time.Minute)
 		c.Did(n.Agent.Put(ci, mounting, o))
+
+		// Neither does a version of a removed job, even once that is archived.
+		for _, plain.Image = range []string{"y", "z"} {
+			c.Did(n.Agent.Put(ci, plain, o))
+		}
+		c.RemoveJob(n, plain.Name)
+		c.Pass(30 * time.Minute)
+		c.Did(n.Agent.Put(ci, mounting, o))
+	})
+}
+
+func TestClusterTokenWaitsForNoHostPort(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 2, Volumes: true}, func(t *testing.T, c *peertest.Cluster) {
+		ci, n, o := deployer(t), c.Nodes[0], api.WriteOptions{}
+		publishing := func(j api.Job) api.Job {
+			j.Ports = []api.Port{{Published: 8080, Target: 80}}
+			return j
+		}
+		onFirst := func(j api.Job) api.Job {
+			j.Constraints = []string{"node.hostname==" + n.Name}
+			return j
+		}
+		shop, blog := publishing(inProject("shop", "shop-web")), onFirst(publishing(inProject("blog", "blog-web")))
+		db := inProject("shop", "shop-db", "shop_data")
+		c.Run(time.Minute, blog)
+		c.Run(time.Minute, onFirst(db))
+
+		// The other node is free for one task.
+		c.Did(n.Agent.Put(ci, shop, o))
+		c.Pass(time.Minute)
+		global := publishing(inProject("shop", "shop-all"))
+		global.Type = api.GlobalJob
+		refused := c.Refused(api.Forbidden, "blog-web already publishes")
+		tryAll := func() {
+			refused(n.Agent.Scale(ci, shop.Name, 2, o))
+			for _, job := range []api.Job{onFirst(shop), global, publishing(db), publishing(inProject("shop", "shop-more"))} {
+				refused(n.Agent.Put(ci, job, o))
+			}
+			c.Did(n.Agent.Put(ci, shop, o))
+			c.Did(n.Agent.Stop(ci, shop.Name, o))
+			c.Pass(time.Minute)
+			refused(n.Agent.Put(ci, publishing(db), o))
+			c.Did(n.Agent.Restart(ci, shop.Name, o))
+		}
+		tryAll()
+
+		// A job that an admin has left waiting can still be deployed.
+		waiting := onFirst(publishing(inProject("shop", "shop-spare")))
+		c.Submit(n, waiting)
+		c.Did(n.Agent.Put(ci, waiting, o))
+		waiting.Image = "y"
+		c.Did(n.Agent.Put(ci, waiting, o))
+		c.RemoveJob(n, waiting.Name)
+		c.Pass(time.Minute)
+
+		c.StopJob(n, blog.Name)
+		c.Pass(time.Hour)
+		tryAll()
+
+		c.RemoveJob(n, blog.Name)
+		c.Did(n.Agent.Scale(ci, shop.Name, 2, o))
 	})
 }
 
