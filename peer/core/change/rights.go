@@ -82,6 +82,7 @@ func isRestricted(token *api.Token) bool {
 func (e *Editor) checkSpecPermitted(ch Change, spec *api.Job) error {
 	cluster := e.Index.Rights()
 	cluster.OwnPorts = e.OwnPorts
+	cluster.History = e.Index.RestorableSpecs(spec.Project(), spec.Name)
 	for _, volume := range ch.UnrecordedVolumes {
 		// A volume without a record was created outside orch. If it has a record by now, a task has just created it.
 		if !e.Index.KnowsVolume(volume) {

@@ -244,6 +244,22 @@ func (x *Index) ProjectOfVolume(name string) string {
 	return ""
 }
 
+// RestorableSpecs returns the specs that the named job has had in the project, as far as its record, its history and the releases have
+// them. The job may be removed.
+func (x *Index) RestorableSpecs(project, name string) []*api.Job {
+	var specs []*api.Job
+	if job := x.Job(name); job != nil {
+		specs = append(specs, &job.Spec, job.Previous)
+	}
+	for _, version := range x.VersionsOf(name) {
+		specs = append(specs, &version.Spec)
+	}
+	for _, released := range x.ReleasedJobs {
+		specs = append(specs, &released.Spec)
+	}
+	return slices.DeleteFunc(specs, func(spec *api.Job) bool { return spec == nil || spec.Name != name || spec.Project() != project })
+}
+
 // HasUsedImage reports whether a job of the token's projects runs or mounts the uploaded image, in any version that a rollback can restore.
 func (x *Index) HasUsedImage(token api.Token, image string) bool {
 	uses := func(spec *api.Job) bool {

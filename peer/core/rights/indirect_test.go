@@ -75,6 +75,34 @@ func TestNamesOfOtherProjects(t *testing.T) {
 	}.run(t)
 }
 
+func TestWhatAJobMayHaveAgain(t *testing.T) {
+	db, joined := job("shop", "db"), job("shop", "db", on("shared"))
+	pg, blogDB, wiki := job("infra", "pg", on("shared", "db")), job("blog", "db", on("shared")), job("wiki", "app", on("shared"))
+	batch := job("shop", "db", on("shared"), func(j *api.Job) { j.Type = api.BatchJob })
+	aliased, qualified := job("shop", "x", on("shared", "db")), job("shop", "x", on("shop_default", "eu-db"))
+	ingress := port(80, api.PortIngress)
+	web := job("shop", "web", ingress)
+	for what, tt := range map[string]struct {
+		stored     jobs
+		past, next *api.Job
+		want       string
+	}{
+		"a service name":            {jobs{db, blogDB, wiki}, joined, joined, ""},
+		"a service name, recreated": {jobs{pg, wiki}, joined, joined, ""},
+		"a qualified name":          {jobs{job("shop-eu", "db")}, qualified, qualified, ""},
+		"the port of a stopped job": {jobs{job("blog", "web", ingress, stopped)}, web, web, ""},
+
+		"a name from another network": {jobs{db, pg, wiki}, db, joined, "infra-pg"},
+		"the name of a batch job":     {jobs{db, blogDB, wiki}, batch, joined, "blog-db"},
+		"an alias that is taken":      {jobs{pg}, aliased, aliased, "infra-pg"},
+		"the port of a domain":        {jobs{job("blog", "web", serves("blog.lan"), stopped)}, web, web, "serves a domain"},
+	} {
+		c := clusterOf(tt.stored)
+		c.History = jobs{tt.past}
+		want(t, what, c.CheckStore(ci, *tt.next), tt.want)
+	}
+}
+
 func TestPortsOfOtherProjects(t *testing.T) {
 	blog := func(edits ...func(*api.Job)) jobs { return jobs{job("blog", "web", edits...)} }
 	shop := func(edits ...func(*api.Job)) *api.Job { return job("shop", "web", edits...) }
@@ -99,7 +127,7 @@ func TestPortsOfOtherProjects(t *testing.T) {
 		"a domain":       {append(blog(domain, stopped), shop(host, stopped)), shop(host), "serves a domain"},
 		"a stopped port": {append(blog(ingress, stopped), shop(ingress, stopped)), shop(ingress), ""},
 		"an alias": {
-			jobs{shop(on("shared"), stopped), job("blog", "x", on("shared", "web")), job("wiki", "app", on("shared"))}, shop(on("shared")), "blog-x",
+			jobs{shop(on("shared"), stopped), job("blog", "x", on("shared", "web")), job("wiki", "app", on("shared"))}, shop(on("shared")), "",
 		},
 		"a service": {jobs{shop(on("shared"), stopped), blog(on("shared"))[0], job("wiki", "app", on("shared"))}, shop(on("shared")), ""},
 	}) {

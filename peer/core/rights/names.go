@@ -28,6 +28,10 @@ func (c *Cluster) checkDNSNames(token api.Token, current, next *api.Job) error {
 	}
 
 	for contest := range c.Contests(current, next) {
+		if c.hadName(contest.Name, contest.Client.Networks()...) {
+			continue
+		}
+
 		// A younger job gets the name once the holder stops. That is accepted for two services of the same name, and for a client that
 		// has joined the job's own network, because many projects have a "web" behind one proxy.
 		isAlias := hasAlias(next, contest.Name) || hasAlias(contest.Holder, contest.Name)
@@ -38,7 +42,8 @@ func (c *Cluster) checkDNSNames(token api.Token, current, next *api.Job) error {
 	}
 
 	for _, name := range dnsNames(next) {
-		if current != nil && slices.Contains(dnsNames(current), name) {
+		hasName := func(version *api.Job) bool { return version != nil && slices.Contains(dnsNames(version), name) }
+		if hasName(current) || slices.ContainsFunc(c.History, hasName) {
 			continue
 		}
 		if err := c.checkQualifiedName(token, projectOf(next), name); err != nil {
@@ -46,6 +51,15 @@ func (c *Cluster) checkDNSNames(token api.Token, current, next *api.Job) error {
 		}
 	}
 	return nil
+}
+
+// hadName reports whether a version in the job's history answers to the name on one of the networks. The job may have such a name again,
+// so that a token can roll back its project, or remove it and deploy it again.
+func (c *Cluster) hadName(name string, networks ...string) bool {
+	isListed := func(network string) bool { return slices.Contains(networks, network) }
+	return slices.ContainsFunc(c.History, func(version *api.Job) bool {
+		return answersTo(version, name) && slices.ContainsFunc(version.Networks(), isListed)
+	})
 }
 
 // checkQualifiedName returns a Forbidden error if a name in a project has a qualified form that another project owns. These forms resolve
@@ -86,7 +100,7 @@ func (c *Cluster) checkDNSNamesOn(token api.Token, current, next *api.Job, netwo
 		if resolvesAs(current, network, name) {
 			continue
 		}
-		if conflict := c.nameConflict(token, next, name, foreignJobs); conflict != "" {
+		if conflict := c.nameConflict(token, next, name, network, foreignJobs); conflict != "" {
 			return api.Errorf(api.Forbidden,
 				"job %s cannot use the name %s on the shared network %s: the name %s; token %s is limited to %s",
 				next.Name, name, network, conflict, token.Name, projects(token)).
@@ -120,11 +134,11 @@ func dnsNames(job *api.Job) []string { return append(aliases(job), job.NameInPro
 
 // nameConflict describes who else has a right to a DNS name on a shared network, as a phrase for an error message. It
 // returns "" if the job may use the name. foreignJobs are the other projects' jobs on that network.
-func (c *Cluster) nameConflict(token api.Token, job *api.Job, name string, foreignJobs []*api.Job) string {
+func (c *Cluster) nameConflict(token api.Token, job *api.Job, name, network string, foreignJobs []*api.Job) string {
 	// Only aliases must be unique. Many projects have a service "web" or "app", and a proxy finds them by other names.
 	for _, other := range foreignJobs {
 		takesName := hasAlias(job, name) && (name == other.Name || slices.Contains(dnsNames(other), name))
-		takesAlias := hasAlias(other, name) && answersTo(other, name) && answersTo(job, name)
+		takesAlias := hasAlias(other, name) && answersTo(other, name) && answersTo(job, name) && !c.hadName(name, network)
 		if takesName || takesAlias {
 			return "belongs to job " + other.Name
 		}

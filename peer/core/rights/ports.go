@@ -36,6 +36,8 @@ func (c *Cluster) checkPorts(token api.Token, current, next *api.Job) error {
 			return api.Errorf(api.Forbidden, "port %d is reserved for orch, so token %s cannot publish it", claim.Published, token.Name).
 				WithHint("choose another port")
 		}
+
+		claim.isStored = slices.ContainsFunc(c.History, func(version *api.Job) bool { return publishes(version, claim.Port) })
 		if err := c.checkPortClaim(token, claim); err != nil {
 			return err
 		}

@@ -26,6 +26,7 @@ type Cluster struct {
 	Projects []string          // projects known besides those of Jobs, as from tokens
 	Isolated bool              // the networks of jobs are enforced
 	OwnPorts []int             // ports on which agents listen, or on which commands look for one
+	History  []*api.Job        // for CheckStore: the versions of the job in its project that a rollback can restore
 }
 
 // Job is a job with all versions in which its tasks may run.
@@ -176,18 +177,10 @@ func (c *Cluster) CheckExec(token api.Token, job api.Job, task Job) error {
 	return withDeniedAction(c.checkNoEscalation(token, task.Versions...), "run a command in this task")
 }
 
-// CheckStart returns a Forbidden error if new tasks of an existing job would take a port or an alias that another project has come to
-// use since the job was stored.
+// CheckStart returns a Forbidden error if new tasks of an existing job would take a port that another project has come to use since the
+// job was stored. A stopped job keeps its names.
 func (c *Cluster) CheckStart(token api.Token, spec *api.Job) error {
 	job := c.job(spec.Name)
-	if job != nil && !job.Runs {
-		for contest := range c.Contests(nil, spec) {
-			if contest.Displaces && hasAlias(contest.Holder, contest.Name) && !token.Has(*contest.Holder) {
-				return contest.refusal(token, spec)
-			}
-		}
-	}
-
 	for _, claim := range portClaimsOf(spec) {
 		// A running job already has the ports that are open on all nodes.
 		if claim.Ingress() && job != nil && job.Runs {

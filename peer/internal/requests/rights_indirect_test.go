@@ -210,3 +210,37 @@ func TestClusterTokenAndThePortOfADomain(t *testing.T) {
 		refused(n.Agent.Put(ci, shop, o))
 	})
 }
+
+func TestClusterTokenGetsItsNameBack(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 1, Driver: "docker"}, func(t *testing.T, c *peertest.Cluster) {
+		ci, n, o := deployer(t), c.Nodes[0], api.WriteOptions{}
+		shared := func(project, name string, aliases ...string) api.Job {
+			j := inProject(project, name)
+			j.SetNetworks([]string{"shared"})
+			j.Aliases = aliases
+			return j
+		}
+		web := shared("shop", "shop-web")
+		c.Did(n.Agent.Put(ci, web, o))
+		c.Did(n.Agent.Put(ci, inProject("shop", "shop-db"), o))
+		c.Pass(time.Second)
+		c.Submit(n, shared("infra", "infra-all", "web", "db"))
+		c.Submit(n, shared("wiki", "wiki-app"))
+		c.Refused(api.Forbidden, "infra-all")(n.Agent.Put(ci, shared("shop", "shop-db"), o))
+
+		// The job leaves the network, and rolls back by two versions.
+		alone := inProject("shop", web.Name)
+		for _, alone.Image = range []string{"y", "z"} {
+			c.Did(n.Agent.Put(ci, alone, o))
+			c.Pass(time.Minute)
+		}
+		c.Did(n.Agent.Put(ci, web, o))
+
+		c.Did(n.Agent.Stop(ci, web.Name, o))
+		c.Did(n.Agent.Restart(ci, web.Name, o))
+
+		c.RemoveJob(n, web.Name)
+		c.Pass(10 * time.Minute) // until the job is archived
+		c.Did(n.Agent.Put(ci, web, o))
+	})
+}
