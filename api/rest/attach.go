@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -54,8 +55,22 @@ func (s *Server) attach(w http.ResponseWriter, r *http.Request) error {
 		return nil // the client disconnected
 	}
 	conn.SetReadLimit(attach.MaxMessage)
-	err = attach.Serve(ctx, webSocket{conn}, func(ctx context.Context, c api.ExecClient) (api.ExecEnd, error) {
+
+	// Cancelling a read closes the WebSocket, so a client that loses its rights has to get the reason first.
+	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
+	context.AfterFunc(ctx, func() {
+		webSocket{conn}.sendRefusal(serving, context.Cause(ctx))
+		stopServing()
+	})
+
+	err = attach.Serve(serving, webSocket{conn}, func(ctx context.Context, c api.ExecClient) (_ api.ExecEnd, err error) {
 		var e api.Exec
+		defer func() {
+			if api.CodeOf(err) == api.Forbidden {
+				auditBody(r, &e)
+				auditOf(r).status = http.StatusForbidden
+			}
+		}()
 		if err := cmp.Or(decode(command, &e), e.Validate(), api.CallerOf(ctx).MayExec(e)); err != nil {
 			return api.ExecEnd{}, err
 		}
@@ -82,6 +97,19 @@ func (s webSocket) Write(ctx context.Context, message []byte) error {
 		kind = websocket.MessageText
 	}
 	return s.Conn.Write(ctx, kind, message)
+}
+
+// sendRefusal sends the cause of a cancellation as the command's result, if it is an API error.
+func (s webSocket) sendRefusal(ctx context.Context, cause error) {
+	refusal, ok := errors.AsType[*api.Error](cause)
+	if !ok {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, endGrace)
+	defer cancel()
+	message, _ := json.Marshal(attach.Note{Error: refusal})
+	_ = s.Write(ctx, message) // the connection closes either way
 }
 
 // roundTrip adapts a function to http.RoundTripper.

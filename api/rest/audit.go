@@ -33,13 +33,17 @@ type auditRecord struct {
 	isRefused  bool   // authentication failed
 	isHarmless bool   // the body asks for a dry run or is a heartbeat
 	name       string // the object that the body names
+	command    string // logged only if it is forbidden, since the task's node logs the others
+	status     int    // replaces the status 101 of a WebSocket whose command is forbidden
 }
 
 type auditKey struct{}
 
-// auditBody adds a decoded body to the audit record of r. A body can contain secrets, so only its name is logged.
+func auditOf(r *http.Request) *auditRecord { return r.Context().Value(auditKey{}).(*auditRecord) }
+
+// auditBody adds a decoded body to the audit record of r. A body can contain secrets, so only its name or command is logged.
 func auditBody(r *http.Request, body any) {
-	record := r.Context().Value(auditKey{}).(*auditRecord)
+	record := auditOf(r)
 	switch body := body.(type) {
 	case *api.Job:
 		record.name = body.Name
@@ -47,6 +51,8 @@ func auditBody(r *http.Request, body any) {
 		record.name = body.Name
 	case *api.TokenRequest:
 		record.name = body.Name
+	case *api.Exec:
+		record.command = strings.Join(body.Command, " ")
 	case *api.LockRequest:
 		record.isHarmless = body.Action == api.LockRenew
 	case *api.PathRequest:
@@ -63,47 +69,35 @@ func (a *auditRecord) isWrite(r *http.Request, route string) bool {
 	if isRead(r.Method) {
 		return route == pathExec && r.Method == http.MethodGet
 	}
+	return !isDryRun(r) && !a.isHarmless && route != planJob.path && route != countImageLayers.path
+}
+
+func isDryRun(r *http.Request) bool {
 	isDry, _ := boolParameter(r.URL.Query(), dryRunParam.name) // routes without dry runs reject the parameter
-	return !isDry && !a.isHarmless && route != planJob.path && route != countImageLayers.path
+	return isDry
 }
 
 // pastedSecret matches a token or a webhook's URL that was given in place of a name, in the path of a request.
 var pastedSecret = regexp.MustCompile(`(orch-(api|join|session)-\d|orch-code-|https?:).*`)
 
-// logRequest logs a finished request: a write at info level, a refusal at a limited rate, and anything else at debug level.
+// logRequest logs a finished request: a write at info level, an invalid token at a limited rate, and anything else at debug level.
+// That includes a valid token's forbidden reads, which every deploy makes.
 func (s *Server) logRequest(w *response, r *http.Request, record *auditRecord, took time.Duration) {
 	isWrite := record.isWrite(r, w.route)
-	fields := logrus.Fields{"method": fmt.Sprintf("%.20s", r.Method), "from": clientAddress(r), "status": w.status, "took": took}
-	switch {
-	case record.who.known:
-		fields["token"] = cmp.Or(record.who.Name, "(admin)")
-	case record.isRefused && bearer(r) != "":
-		fields["token"] = "(invalid)"
-	default:
-		fields["token"] = "(none)"
-	}
-
-	// Only the input of an accepted request has been validated. Other input could contain anything.
-	target := r.URL.Path
-	if w.status >= http.StatusBadRequest {
-		target = pastedSecret.ReplaceAllString(target, api.Hidden)
-	} else if isWrite {
-		target = strings.TrimSuffix(target+"?"+r.URL.Query().Encode(), "?")
-		if record.name != "" {
-			fields["name"] = record.name
-		}
-	}
-	fields["path"] = fmt.Sprintf("%.400s", target)
-	entry := s.cfg.Log.WithFields(fields)
+	status := cmp.Or(record.status, w.status)
+	entry := s.cfg.Log.WithFields(record.fields(r, status, isWrite)).WithField("took", took)
 
 	limit := &s.refusedReads
 	if isWrite {
 		limit = &s.refusedWrites
 	}
+	hasRole, isForbidden := record.who.Role != "", status == http.StatusForbidden
 	switch {
-	case isWrite && !record.isRefused && record.who.Role != "":
+	case hasRole && isForbidden && (isWrite || w.route == forwardPort.path):
+		entry.Info("request refused")
+	case hasRole && isWrite:
 		entry.Info("request answered")
-	case !record.isRefused && w.status != http.StatusForbidden:
+	case hasRole, !record.isRefused && !isForbidden:
 		entry.Debug("request answered")
 	case limit.Allow():
 		entry.WithField("omitted", limit.omitted.Swap(0)).Info("request refused")
@@ -111,6 +105,39 @@ func (s *Server) logRequest(w *response, r *http.Request, record *auditRecord, t
 		limit.omitted.Add(1)
 		entry.Debug("request refused")
 	}
+}
+
+// fields describes a finished request for the log.
+func (a *auditRecord) fields(r *http.Request, status int, isWrite bool) logrus.Fields {
+	fields := logrus.Fields{"method": fmt.Sprintf("%.20s", r.Method), "from": clientAddress(r), "status": status}
+	switch {
+	case a.who.known:
+		fields["token"] = cmp.Or(a.who.Name, "(admin)")
+	case a.isRefused && bearer(r) != "":
+		fields["token"] = "(invalid)"
+	default:
+		fields["token"] = "(none)"
+	}
+
+	// Only the input of an accepted request has been validated. Other input could contain anything.
+	target := r.URL.Path
+	if status >= http.StatusBadRequest {
+		target = pastedSecret.ReplaceAllString(target, api.Hidden)
+	} else if isWrite {
+		target = strings.TrimSuffix(target+"?"+r.URL.Query().Encode(), "?")
+		if a.name != "" {
+			fields["name"] = a.name
+		}
+	}
+	fields["path"] = fmt.Sprintf("%.400s", target)
+
+	if isDryRun(r) {
+		fields["dry_run"] = true
+	}
+	if a.command != "" && status == http.StatusForbidden {
+		fields["command"] = fmt.Sprintf("%.200s", a.command)
+	}
+	return fields
 }
 
 // clientAddress returns where r comes from. The requests that a rollback makes count as those of the client that asked for it.

@@ -3,6 +3,7 @@ package rest_test
 import (
 	"context"
 	"encoding/json"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -136,6 +137,13 @@ func TestWritesOfARollbackAreLoggedWithItsClient(t *testing.T) {
 func TestRefusedTokensAreLoggedAtALimitedRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newAuditedServer(projects(), nil)
+		for range 20 {
+			for _, target := range []string{"GET /v1/tokens", "DELETE /v1/jobs/shop-web?dry_run"} {
+				equal(t, target, s.send(t.Context(), target, "", api.TokenPrefix+"READ").Code, 403)
+			}
+		}
+		s.wantLines(t, "the reads and dry runs of a valid token", 0)
+
 		for _, target := range []string{"GET /v1/jobs", "DELETE /v1/jobs/shop-web"} {
 			for range 100 {
 				s.send(t.Context(), target, "", api.TokenPrefix+"hunter2")
@@ -143,9 +151,33 @@ func TestRefusedTokensAreLoggedAtALimitedRate(t *testing.T) {
 			s.wantLines(t, target, 10, "request refused", "token=(invalid)", "from=192.0.2.1:1234")
 		}
 		time.Sleep(2 * time.Minute)
-		s.send(t.Context(), "GET /v1/tokens", "", api.TokenPrefix+"READ")
-		s.wantLines(t, "a later refusal", 1, "omitted=90", "token=viewer", "status=403")
+		s.send(t.Context(), "DELETE /v1/jobs/shop-web?dry_run", "", api.TokenPrefix+"hunter2")
+		s.wantLines(t, "a later refusal", 1, "omitted=90", "dry_run=true", "status=401")
 	})
+}
+
+func TestRefusedEntriesIntoTasksAreLogged(t *testing.T) {
+	s := newAuditedServer(projects(), nil)
+	client := dial(t, api.TokenPrefix+"SHOP", startServer(t, s.HTTP()).URL)
+	_, err := client.Exec(t.Context(), "shop-web.0", api.Exec{Command: []string{"id"}, Privileged: true}, api.ExecClient{})
+	equal(t, "the error", api.CodeOf(err), api.Forbidden)
+	s.lines <- <-s.lines // the server logs after the client has closed the connection
+	s.wantLines(t, "a WebSocket", 1, "request refused", "status=403", "token=ci", "command=id")
+
+	s.send(t.Context(), "GET /v1/tasks/blog-web.0/port-forward?port=80", "", api.TokenPrefix+"SHOP")
+	s.wantLines(t, "a forwarded port", 1, "request refused", "status=403")
+}
+
+func TestExecReportsTheRemovalOfItsToken(t *testing.T) {
+	var isRevoked atomic.Bool
+	f := projects()
+	server := serve(t, f, func(cfg *rest.Config) {
+		cfg.Tokens = func(value string) (api.Token, bool) { return tokens[value], !isRevoked.Load() }
+	})
+	streams := api.ExecClient{Stdout: cancelling(func() { isRevoked.Store(true) }), Stderr: io.Discard}
+	_, err := dial(t, api.TokenPrefix+"SHOP", server.URL).Exec(t.Context(), "shop-web.0", api.Exec{Command: []string{"signal"}}, streams)
+	equal(t, "the client's error", api.CodeOf(err), api.Unauthorized)
+	equal(t, "the command's error", <-f.logEnded, context.Canceled)
 }
 
 // An API that needs no token must not make an admin of a browser whose code is used or whose session has expired.
