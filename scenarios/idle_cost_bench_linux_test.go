@@ -39,6 +39,8 @@ var idleServices = []struct {
 //
 // The results are means per node. CPU time, wakeups and anonymous memory are those of dockerd, containerd and orch's own processes.
 // Shims, runc and the tasks are left out. Writes include the file system's journal, and depend on the host's vm.dirty_expire_centisecs.
+//
+// The host must be quiet: when other programs' use of memory changes, each node records that, which can double the writes.
 func BenchmarkIdleCost(b *testing.B) {
 	b.Setenv("GOGC", "") // the engines and agents would inherit a setting that is meant for the compiler
 	ctx := deadline(b, 10*patience)
