@@ -218,8 +218,15 @@ func (g *volumeGroup) open(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		g.advanceLatest(volume.timeline.Last())
 		g.volumes = append(g.volumes, volume)
+
+		// Even if the clock is behind after a restart, new snapshots must not appear older than that of an unreachable replica. A mark far
+		// beyond the timeline is only the time at which the file was written.
+		saved, marked := volume.timeline.Last(), toSnapshotTime(ancestry.MarkedUpdate(volume.parent))
+		g.advanceLatest(saved)
+		if marked.Sub(saved) < idleSaveInterval {
+			g.advanceLatest(marked)
+		}
 	}
 	return nil
 }

@@ -109,3 +109,23 @@ func TestFailoverOfIdleVolumeReportsLastUpdate(t *testing.T) {
 		t.Errorf("got data of %v, want %v", got, want)
 	}
 }
+
+// A failover chooses the copy with the latest time, so newer data must get a later time than the copy that is down.
+func TestRestartWithSlowClockDatesDataAfterIdleCopy(t *testing.T) {
+	nodes := newNodes(t, 3)
+	primary, absent, fresh := nodes[0], nodes[1], nodes[2]
+	primary.write(t, "db", "rows", "1")
+	primary.settle(t, absent)
+	for _, n := range nodes {
+		n.ahead.Store(int64(5 * time.Minute))
+	}
+	primary.update(t, absent) // confirms the jump of the clock
+	stale := primary.update(t, absent).SnapshotTime
+
+	primary.restart(t)
+	primary.ahead.Store(0)
+	primary.write(t, "db", "rows", "2")
+	if got := primary.update(t, fresh).SnapshotTime; !got.After(stale) {
+		t.Errorf("got the snapshot time %v, want one after %v", got, stale)
+	}
+}

@@ -10,8 +10,7 @@ import (
 // clockSlack is how far two clocks may differ and still count as agreeing.
 const clockSlack = time.Minute
 
-// idleSaveInterval is how often the timeline of an unchanged volume is saved. After a restart with a clock that is behind, its end keeps
-// new snapshots from appearing older than those of an unreachable replica.
+// idleSaveInterval is how often the timeline of an unchanged volume is saved.
 const idleSaveInterval = 10 * time.Minute
 
 // clockSample is a reading of another node's clock: the time that it reported, when that arrived by the monotonic clock, and what this
@@ -87,7 +86,8 @@ func (g *volumeGroup) recordInTimelines(snapshotTime time.Time) {
 			volume.timeline = volume.timeline.Resume(snapshotTime)
 		}
 
-		if !mustSave && snapshotTime.Sub(volume.saved) < idleSaveInterval {
+		canWait := !mustSave && snapshotTime.Sub(volume.saved) < idleSaveInterval
+		if canWait && ancestry.MarkUpdate(volume.parent, snapshotTime) == nil {
 			continue
 		}
 

@@ -137,3 +137,19 @@ func SaveTimeline(p *paths.Parent, t Timeline) error {
 	}
 	return p.RemoveMeta(paths.LegacySentFile)
 }
+
+// MarkUpdate records the time of an update that is not saved in the timeline. It only sets the file's modification time, which costs no
+// sync, so a power cut can lose the last few seconds.
+func MarkUpdate(p *paths.Parent, at time.Time) error {
+	return p.Chtimes(p.Sibling(string(paths.TimelineFile)), time.Time{}, at)
+}
+
+// MarkedUpdate returns the time that [MarkUpdate] has recorded, or the zero time if there is no file. If something else has written the
+// file since, the result is the time of that write.
+func MarkedUpdate(p *paths.Parent) time.Time {
+	info, err := p.Stat(p.Sibling(string(paths.TimelineFile)))
+	if err != nil {
+		return time.Time{}
+	}
+	return info.ModTime()
+}
