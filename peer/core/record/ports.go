@@ -15,13 +15,13 @@ import (
 // counts as good without them, provided that it listens on some port and no published one is missing.
 const ListenWait = 30 * time.Second
 
-// maxOpenPorts is how many ports Assignment.OpenPorts names at most. The lowest ones are kept.
+// maxOpenPorts is how many ports Assignment.OpenPorts names at most.
 const maxOpenPorts = 100
 
 // OpenPortsOf returns the TCP ports on which the task's container can be reached, formatted for the OpenPorts field.
 func (a *Assignment) OpenPortsOf(job *Job, container *runtime.Container) string {
 	if container.Listens != nil {
-		return formatPorts(slices.Clone(container.Listens))
+		return formatPorts(portsToList(job, container.Listens))
 	}
 
 	// The driver cannot see the ports of a container outside the service network.
@@ -34,6 +34,29 @@ func (a *Assignment) OpenPortsOf(job *Job, container *runtime.Container) string 
 		return a.OpenPorts
 	}
 	return ""
+}
+
+// portsToList returns a copy of the open ports, limited to maxOpenPorts. The ports that the job names take precedence over lower ones,
+// because alerts, updates and domains look for them in the list. The job may be nil.
+func portsToList(job *Job, open []uint16) []uint16 {
+	if len(open) <= maxOpenPorts || job == nil {
+		return slices.Clone(open)
+	}
+
+	targets := explicitDomainPorts(&job.Spec)
+	for _, port := range job.Spec.Ports {
+		targets = append(targets, uint16(ContainerPortOf(port)))
+	}
+
+	var named, others []uint16
+	for _, port := range open {
+		if slices.Contains(targets, port) {
+			named = append(named, port)
+		} else {
+			others = append(others, port)
+		}
+	}
+	return slices.Concat(named, others)[:maxOpenPorts]
 }
 
 // assumedPorts returns the ports on which a container should listen: those behind its published TCP ports, and those

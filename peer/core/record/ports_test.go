@@ -22,3 +22,19 @@ func TestProcessHasOnlyThePortsThatItOpened(t *testing.T) {
 		}
 	}
 }
+
+func TestNamedPortsAreListedAmongMany(t *testing.T) {
+	container := &runtime.Container{}
+	for port := range uint16(150) {
+		container.Listens = append(container.Listens, 9000+port)
+	}
+	spec := api.Job{
+		Ports:   []api.Port{{Published: 80, Target: 9149, Mode: api.PortIngress}},
+		Domains: []api.Domain{{Name: "shop.example", Port: 9120}},
+	}
+
+	got := record.ParsePorts(new(record.Assignment).OpenPortsOf(&record.Job{Spec: spec}, container))
+	if len(got) != 100 || got[0] != 9000 || got[98] != 9120 || got[99] != 9149 {
+		t.Errorf("got %v, want the lowest 98 ports, 9120 and 9149", got)
+	}
+}

@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A task's list of ports is up to a few seconds old, and has only the lowest hundred. Whether an unlisted port is open is found out by
+// A task's list of ports is up to a few seconds old, and has at most a hundred. Whether an unlisted port is open is found out by
 // dialing it for the client. A separate probe would use up the only connection that an FTP server accepts on a passive port.
 
 // A failed dial keeps counting against maxUnlistedDials for failedDialTime. That limits the rate at which a port scan reaches tasks.
