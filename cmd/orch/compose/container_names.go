@@ -33,7 +33,7 @@ func (m *maker) warnOfContainerNames() {
 }
 
 // replicaNamed returns the service and the index of the task whose container Docker Compose would give this name. It returns nil unless
-// the service can have several replicas.
+// the service can have several replicas, including that one.
 func (p Plan) replicaNamed(name string) (service *Service, index int) {
 	prefix := strings.TrimRight(name, "0123456789")
 	number, err := strconv.Atoi(name[len(prefix):])
@@ -47,7 +47,7 @@ func (p Plan) replicaNamed(name string) (service *Service, index int) {
 		}
 
 		matches := prefix == s.Job.Name+"-" || prefix == p.Project+"_"+s.Job.NameInProject()+"_"
-		if matches && max(s.Job.Replicas, s.Job.Autoscale.Max) > 1 {
+		if matches && max(s.Job.Replicas, s.Job.Autoscale.Max) >= max(number, 2) {
 			service = &p.Services[i]
 		}
 	}

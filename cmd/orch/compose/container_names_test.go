@@ -27,8 +27,8 @@ services:
 		`command: serve --primary=shop_db_3 shop_db_3`: {"services.app.command: shop_db_3" + advice + "2.tasks.db"},
 		`entrypoint: [wait-for, shop-db-1]`:            {"services.app.entrypoint: shop-db-1" + advice + "0.tasks.db"},
 
-		`command: serve shop-cache-1 shop-db-7 shop-db-8`:             nil,
-		`command: serve shop-db 0.tasks.db my-shop-db-1 shop-db-1a 1`: nil,
+		`command: serve shop-cache-1 shop-db-7 shop-db-8 shop-db-2024.sql`: nil,
+		`command: serve shop-db 0.tasks.db my-shop-db-1 shop-db-1a 1`:      nil,
 	} {
 		var got []string
 		for _, f := range planOf(t, file+setting).Findings {
