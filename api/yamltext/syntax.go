@@ -1,0 +1,71 @@
+package yamltext
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// lineOfError matches each place in an error of the YAML parser: that of the construct around the fault, and then that of the fault.
+var lineOfError = regexp.MustCompile(`line (\d+)`)
+
+// A slip is something that people have in a line, and that YAML cannot parse.
+type slip struct {
+	line   *regexp.Regexp
+	advice string
+}
+
+// noBreakSpace is such a space where YAML needs a plain one. It may as well parse, as part of a key or a value.
+var noBreakSpace = slip{
+	regexp.MustCompile(`^ *(-|[\w.-]+:)?[^\P{Zs} ]`), "this line contains non-breaking spaces; replace them with regular spaces",
+}
+
+// FindNoBreakSpace returns an [Error] for the first non-breaking space where YAML needs a plain one, or nil.
+func FindNoBreakSpace(text string) error { return noBreakSpace.in(strings.Split(text, "\n")) }
+
+// in returns an error that names the first line with s, or nil if there is none.
+func (s slip) in(lines []string) error {
+	if i := slices.IndexFunc(lines, s.line.MatchString); i >= 0 {
+		return &Error{i + 1, s.advice}
+	}
+	return nil
+}
+
+// The parser may stumble only some lines after one of sureSlips. Each of likelySlips is right within a text of several lines, so it counts
+// only where the parser has stopped.
+var (
+	sureSlips = []slip{
+		{regexp.MustCompile("^(```|~~~)"), "this line is a Markdown code fence; remove both fences"},
+		{regexp.MustCompile(`^(<{7}|={7}|>{7})`), "this line is a merge conflict marker; resolve the conflict"},
+		noBreakSpace,
+		{regexp.MustCompile(`[^\P{Cc}\t\x{85}]`), "YAML does not allow control characters, such as terminal colour codes; remove them"},
+	}
+	likelySlips = []slip{
+		{regexp.MustCompile(`^ *\t`), "YAML does not allow tabs for indentation; use spaces"},
+		{regexp.MustCompile("(^\\s*-|:) +[`@%*]"), "a value that starts with `, @, % or * must be quoted, unless it is an alias"},
+	}
+)
+
+// Explain replaces an error of the YAML parser with an [Error] if a line of text shows the cause.
+func Explain(text string, err error) error {
+	lines := strings.Split(strings.ReplaceAll(text, "\r\n", "\n"), "\n")
+	for _, s := range sureSlips {
+		if err := s.in(lines); err != nil {
+			return err
+		}
+	}
+	suspects := []int{1} // the parser names no line if it is the first
+	for _, m := range lineOfError.FindAllStringSubmatch(err.Error(), -1) {
+		n, _ := strconv.Atoi(m[1])
+		suspects = append(suspects, n+1, n) // for some faults, it counts from 0
+	}
+	for _, n := range slices.Backward(suspects) {
+		for _, s := range likelySlips {
+			if n >= 1 && n <= len(lines) && s.line.MatchString(lines[n-1]) {
+				return &Error{n, s.advice}
+			}
+		}
+	}
+	return err
+}
