@@ -39,14 +39,8 @@ func describe(b *strings.Builder, cmd *cobra.Command) {
 			f.DefValue = value
 		}
 	}
-	text := cmd.Long
-	if text == "" {
-		text = cmd.Short + "."
-	}
-	if cmd.Runnable() {
-		cmd.InitDefaultHelpFlag()
-		text += "\n\n" + cmd.UsageString()
-	}
+	cmd.InitDefaultHelpFlag()
+	text := commands.HelpText(cmd, 110, true)
 	if cmd.HasParent() { // said once is enough
 		text, _, _ = strings.Cut(text, "\nFlags of all commands:")
 	}

@@ -1,6 +1,8 @@
 package commands
 
 var (
+	HelpText       = helpText
+	WrapText       = wrapText
 	NewRoot        = newRoot
 	JoinFlagValues = joinFlagValues
 )

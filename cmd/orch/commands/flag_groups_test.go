@@ -28,7 +28,13 @@ func TestHelpStartsWithCommonCommands(t *testing.T) {
 
 	_, common, _ := strings.Cut(help, "  orch COMMAND\n\nCommon commands:\n")
 	common, _, _ = strings.Cut(common, "\n\n")
-	if got := len(strings.Split(common, "\n")); got != 10 {
-		t.Errorf("got %d common commands after the usage line, want 10:\n%s", got, help)
+	var names []string
+	for line := range strings.Lines(common) {
+		if !strings.HasPrefix(line, "   ") {
+			names = append(names, strings.Fields(line)[0])
+		}
+	}
+	if got, want := strings.Join(names, " "), "deploy exec install join logs nodes ps rm rollback run start status ui"; got != want {
+		t.Errorf("got the common commands %q after the usage line, want %q:\n%s", got, want, help)
 	}
 }

@@ -2,28 +2,33 @@ package commands
 
 import (
 	"fmt"
+	"os"
 	"reflect"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"golang.org/x/term"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
-const tagline = `orch: containers on your machines, with no master.`
+const (
+	defaultHelpWidth = 80 // without a terminal
+	maxFlagColumn    = 30 // the description of a longer flag starts on the next line
+)
 
 // gettingStarted follows the lists of commands in the help of orch itself.
-const gettingStarted = `  sudo orch start                            # create a single-node cluster on this host
-  sudo orch join NODE                        # add another host; get the token with orch token on NODE
-  orch install root@HOST...                  # or create a cluster over SSH, and save it as a context
-  orch run --name web --replicas 3 nginx     # run three containers across the nodes
-  orch deploy                                # deploy the compose.yaml in this directory
+const gettingStarted = `  sudo orch start                 # create a single-node cluster on this host
+  sudo orch join NODE             # add a host; first run orch token on NODE
+  orch install root@HOST...       # or create a cluster and a context over SSH
+  orch run --name web -n 3 nginx  # run three containers across the nodes
+  orch deploy                     # deploy the compose.yaml in this directory
 
-  Nodes must reach each other on ports 7071 (TCP and UDP) and 7072 (TCP).
-  Commands connect to the local node, unless a context or --api selects another.`
+Nodes must reach each other on ports 7071 (TCP and UDP) and 7072 (TCP).
+Commands connect to the local node, unless a context or --api selects another.`
 
 const environmentText = `Environment variables that orch reads:
 
@@ -101,7 +106,7 @@ func addHelp(root *cobra.Command) {
 	root.SetHelpCommand(&cobra.Command{
 		GroupID: "orch",
 		Use:     "help [COMMAND|TOPIC]",
-		Short:   "Help about a command or topic",
+		Short:   "Show the full help for a command or topic",
 		Example: `  orch help run
   orch help exit-codes
   orch help formats`,
@@ -111,38 +116,54 @@ func addHelp(root *cobra.Command) {
 				return cli.NoSuchCommand(cmd.Root(), args)
 			}
 			topic.InitDefaultHelpFlag()
-			return topic.Help()
+			_, err = fmt.Fprint(cmd.OutOrStdout(), helpText(topic, helpWidth(cmd), true))
+			return err
 		},
 	})
-	root.SetUsageFunc(printUsage)
+	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { cmd.Print(helpText(cmd, helpWidth(cmd), false)) })
 }
 
-// fieldsOf returns the lines of orch help formats that list the fields of T for templates, under the label name.
+// helpWidth returns the width of the terminal that cmd prints to.
+func helpWidth(cmd *cobra.Command) int {
+	if file, ok := cmd.OutOrStdout().(*os.File); ok {
+		if width, _, err := term.GetSize(int(file.Fd())); err == nil && width > 0 {
+			return width
+		}
+	}
+	return defaultHelpWidth
+}
+
+// fieldsOf returns the row of orch help formats that lists the fields of T for templates, under the label name.
 func fieldsOf[T any](name string) string {
-	var b strings.Builder
-	line := fmt.Sprintf("  %-9s ", name)
+	var fields []string
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[T]()) {
-		if f.Anonymous {
-			continue
+		if !f.Anonymous {
+			fields = append(fields, "."+f.Name)
 		}
-		if len(line)+len(f.Name) > 85 {
-			b.WriteString(line + "\n")
-			line = strings.Repeat(" ", 12)
-		}
-		line += "." + f.Name + " "
 	}
-	return strings.ReplaceAll(b.String()+line+"\n", " \n", "\n")
+	return fmt.Sprintf("  %-9s %s\n", name, strings.Join(fields, " "))
 }
 
-// printUsage prints what follows the description of a command in its help: the usage
-// line, examples, subcommands and flags.
-func printUsage(cmd *cobra.Command) error {
-	var b strings.Builder
+// helpText returns the help of a command or topic, wrapped to width.
+//
+// The full help is for orch help and the manual. The short help, for --help, omits the details: whatever follows the line "Details:" in
+// the command's description, and the second line of a flag's description. A warning about data loss must not be among the details.
+func helpText(cmd *cobra.Command, width int, full bool) string {
+	if cmd.IsAdditionalHelpTopicCommand() {
+		return strings.Join(wrapText(cmd.Long, width), "\n") + "\n"
+	}
+
+	summary := cmd.Short + "."
+	description, details, hasDetails := strings.Cut(strings.TrimPrefix(cmd.Long, summary), "\nDetails:\n")
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) { hasDetails = hasDetails || strings.Contains(f.Usage, "\n") })
+
+	blocks := []string{strings.Join(wrapText(summary, width), "\n")}
 	section := func(title string, lines []string) {
-		if len(lines) > 0 {
-			fmt.Fprintf(&b, "\n%s\n%s\n", title, strings.Join(lines, "\n"))
+		if body := strings.Join(lines, "\n"); body != "" {
+			blocks = append(blocks, title+"\n"+body)
 		}
 	}
+
 	usage := []string{"  " + cmd.UseLine()}
 	if cmd.HasAvailableSubCommands() {
 		usage = []string{"  " + cmd.CommandPath() + " COMMAND"}
@@ -151,56 +172,93 @@ func printUsage(cmd *cobra.Command) error {
 		usage = append(usage, "  "+strings.TrimSuffix(cmd.CommandPath(), cmd.Name())+alias)
 	}
 	section("Usage:", usage)
-	if cmd.Example != "" {
-		section("Examples:", []string{cmd.Example})
-	}
+	section("Examples:", wrapExamples(cmd.Example, width))
+
 	for _, group := range cmd.Groups() {
-		section(group.Title, commandLines(cmd, func(c *cobra.Command) bool { return c.IsAvailableCommand() && c.GroupID == group.ID }))
+		section(group.Title, commandLines(cmd, width, func(c *cobra.Command) bool { return c.IsAvailableCommand() && c.GroupID == group.ID }))
 	}
-	section("Commands:", commandLines(cmd, func(c *cobra.Command) bool { return c.IsAvailableCommand() && c.GroupID == "" }))
-	section("Topics:", commandLines(cmd, (*cobra.Command).IsAdditionalHelpTopicCommand))
+	section("Commands:", commandLines(cmd, width, func(c *cobra.Command) bool { return c.IsAvailableCommand() && c.GroupID == "" }))
+	section("Topics:", commandLines(cmd, width, (*cobra.Command).IsAdditionalHelpTopicCommand))
 	if !cmd.HasParent() {
-		section("Getting started:", []string{gettingStarted})
+		section("Getting started:", wrapText(gettingStarted, width))
+	}
+
+	section("Description:", descriptionLines(description, width))
+	if full {
+		section("Details:", descriptionLines(details, width))
 	}
 
 	for _, group := range flagSections(cmd) {
-		section(group.title, flagLines(group.flags))
+		section(group.title, flagLines(group.flags, width, full))
 	}
-	section("Flags of all commands:", flagLines(cmd.InheritedFlags()))
+	section("Flags of all commands:", flagLines(cmd.InheritedFlags(), width, full))
+
+	path := strings.TrimPrefix(cmd.CommandPath(), "orch")
 	if cmd.HasAvailableSubCommands() {
-		fmt.Fprintf(&b, "\nFor more information on a command, run: %s COMMAND --help\n", cmd.CommandPath())
+		blocks = append(blocks, "For help on a command, run: orch"+path+" COMMAND --help")
 	}
-	_, err := fmt.Fprint(cmd.OutOrStderr(), strings.TrimPrefix(b.String(), "\n"))
-	return err
+	if hasDetails && !full {
+		blocks = append(blocks, "For more details, run: orch help"+path)
+	}
+	return strings.Join(blocks, "\n\n") + "\n"
 }
 
-func commandLines(cmd *cobra.Command, wanted func(*cobra.Command) bool) []string {
+func descriptionLines(text string, width int) []string {
+	lines := wrapText(strings.TrimSpace(text), width-2)
+	for i, line := range lines {
+		lines[i] = strings.TrimRight("  "+line, " ")
+	}
+	return lines
+}
+
+func commandLines(cmd *cobra.Command, width int, wanted func(*cobra.Command) bool) []string {
 	t := &output.Table{}
 	for _, c := range cmd.Commands() {
 		if wanted(c) {
 			t.Add("  "+c.Name(), c.Short)
 		}
 	}
-	return t.Lines()
+	return wrapText(strings.Join(t.Lines(), "\n"), width)
 }
 
-func flagLines(flags *pflag.FlagSet) []string {
-	t := &output.Table{}
+func flagLines(flags *pflag.FlagSet, width int, full bool) []string {
+	type row struct{ name, about string }
+	var rows []row
+	column := 0
 	flags.VisitAll(func(f *pflag.Flag) {
 		if f.Hidden {
 			return
 		}
-		value, about := pflag.UnquoteUsage(f)
+
+		value, usage := pflag.UnquoteUsage(f)
 		name := "      --" + f.Name
 		if f.Shorthand != "" {
 			name = "  -" + f.Shorthand + ", --" + f.Name
 		}
+		name = strings.TrimRight(name+" "+value, " ")
+		column = min(max(column, len(name)+2), maxFlagColumn)
+
+		about, details, hasDetails := strings.Cut(usage, "\n")
 		switch f.DefValue {
 		case "", "0", "false", "[]", "0s":
 		default:
 			about += fmt.Sprintf(" (default %s)", strings.Trim(f.DefValue, "[]"))
 		}
-		t.Add(strings.TrimRight(name+" "+value, " "), about)
+		if full && hasDetails {
+			about += "; " + details
+		}
+		rows = append(rows, row{name, about})
 	})
-	return t.Lines()
+
+	var lines []string
+	indent := strings.Repeat(" ", column)
+	for _, r := range rows {
+		label := fmt.Sprintf("%-*s  ", column-2, r.name)
+		if len(label) > column {
+			lines = append(lines, r.name)
+			label = indent
+		}
+		lines = append(lines, fill(label, indent, strings.Fields(r.about), width)...)
+	}
+	return lines
 }

@@ -25,8 +25,7 @@ import (
 func newRoot(env *console.Env) *cobra.Command {
 	root := &cobra.Command{
 		Use:               "orch",
-		Short:             "Run containers on your machines, with no master",
-		Long:              tagline,
+		Short:             "orch: containers on your machines, with no master",
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		DisableAutoGenTag: true,
@@ -36,10 +35,10 @@ func newRoot(env *console.Env) *cobra.Command {
 	root.SetErr(env.Stderr)
 	root.SetFlagErrorFunc(flagError)
 	root.PersistentFlags().String("api", "",
-		"node to connect to, or several to try in order: `HOST:PORT,...`, ssh://USER@HOST or unix:///PATH "+
+		"nodes to connect to\nthey are tried in order: `HOST:PORT,...`, ssh://USER@HOST or unix:///PATH "+
 			"(default $ORCH_API, then a context, then "+console.DefaultAPI+")")
 	root.PersistentFlags().String("context", "",
-		"use the context `NAME` (default $ORCH_CONTEXT, then the current context)")
+		"use the context `NAME`\ndefaults to $ORCH_CONTEXT, then the current context")
 	root.PersistentFlags().String("color", "auto", "`WHEN` to use colours: auto, always or never")
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		if err := cli.CheckContextFlag(env, cmd); err != nil {
@@ -62,6 +61,9 @@ func newRoot(env *console.Env) *cobra.Command {
 		}
 	}
 	group("common", "Common commands:",
+		cli.ForThisMachine(agentcmd.NewStartCommand(env)),
+		cli.ForThisMachine(agentcmd.NewJoinCommand(env)),
+		nodecmd.NewNodesCommand(env),
 		hostcmd.NewInstallCommand(env, env.Version),
 		deploycmd.NewCommand(env),
 		jobcmd.NewRunCommand(env),
@@ -112,7 +114,6 @@ func newRoot(env *console.Env) *cobra.Command {
 		monitorcmd.NewNotifyCommand(env),
 	)
 	group("cluster", "Cluster management:",
-		nodecmd.NewNodesCommand(env),
 		nodecmd.NewNodeCommand(env, monitorcmd.NewNodeInspectCommand(env)),
 		hostcmd.NewUpgradeCommand(env, env.Version),
 		hostcmd.NewUninstallCommand(env),
@@ -122,8 +123,6 @@ func newRoot(env *console.Env) *cobra.Command {
 		clustercmd.NewAPITokenCommand(env),
 	)
 	group("agent", "Agent on this host:",
-		cli.ForThisMachine(agentcmd.NewStartCommand(env)),
-		cli.ForThisMachine(agentcmd.NewJoinCommand(env)),
 		agentcmd.NewLeaveCommand(env),
 		cli.ForThisMachine(agentcmd.NewSystemdCommand(env)),
 	)

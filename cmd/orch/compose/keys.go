@@ -123,7 +123,7 @@ var keys = []key{
 	honoured("services.x-orch-scratch",
 		"paths in the container whose data may be lost, such as caches. They do not pin the service to a node").becomes("scratch"),
 	honoured("services.x-orch-schedule",
-		"when the service runs, as in a crontab: `0 3 * * *`. It is not started otherwise. See `orch run --help`").
+		"when the service runs, as in a crontab: `0 3 * * *`. It is not started otherwise. See `orch help run`").
 		becomes("schedule"),
 	honoured("services.x-orch-time-zone", "the time zone of the schedule, such as `Europe/Berlin`; UTC by default").
 		becomes("time_zone"),

@@ -51,9 +51,10 @@ func (f *agentFlags) register(flags *pflag.FlagSet, env *console.Env) {
 	flags.StringVar(&f.name, "name", f.Hostname, "name of this node, kept for later starts")
 	flags.StringVar(&f.DataDir, "data-dir", cli.DefaultDataDir(env), "directory for the node's key, the cluster state and task files")
 	flags.StringVar(&f.Bind, "bind", "", "address to listen on for other nodes (default all)")
-	flags.StringVar(&f.Advertise, "advertise", "", "`IP|INTERFACE[:PORT]` to advertise to other nodes (default: the --bind address, the previous address, the address that routes to the peer, or the default route's address)")
+	flags.StringVar(&f.Advertise, "advertise", "",
+		"address to advertise to other nodes\n`IP|INTERFACE[:PORT]` defaults to the --bind address, the previous address, the address that routes to the peer, or the default route's address")
 	flags.BoolVar(&f.Discover, "discover", false,
-		"announce this node by mDNS, so that hosts on the local network can join with only the token")
+		"announce this node by mDNS\nhosts on the local network can then join with only the token")
 	flags.IntVar(&f.GossipPort, "gossip-port", defaultGossipPort, "port for gossip, TCP and UDP")
 	flags.IntVar(&f.PeerPort, "peer-port", defaultPeerPort, "port for all other traffic between nodes, TCP")
 	flags.IntVar(&f.ports, "ports", 0, "`BASE` of all three ports: API on BASE, gossip on BASE+1, peers on BASE+2")
@@ -63,21 +64,21 @@ func (f *agentFlags) register(flags *pflag.FlagSet, env *console.Env) {
 		"extra privileges that jobs may use on this node: "+strings.Join(api.Allowances(), ", ")+
 			" (all except "+api.AllowNetRaw+" are equivalent to root); "+api.NoNetworkVolumes+" forbids volumes on NFS and CIFS")
 	flags.StringVar(&f.publishOn, "publish-on", "",
-		"default host `ADDRESS` for published ports (default all); applies to running containers after orch restart JOB")
-	flags.BoolVar(&f.NoDomains, "no-domains", false, "do not serve domains on this node, which leaves ports 80 and 443 free")
+		"host `ADDRESS` for published ports (default all)\na job can name another; applies to running containers after orch restart JOB")
+	flags.BoolVar(&f.NoDomains, "no-domains", false, "do not serve domains on this node\nthis leaves ports 80 and 443 free")
 	flags.StringVar(&f.profile, "profile", string(presence.ProfileLAN), "gossip timing: lan, or fast for a single host and labs")
-	flags.StringVar(&f.gpus, "gpus", "", "`NUMBER` of GPUs that containers can use (default all that the Docker engine finds)")
+	flags.StringVar(&f.gpus, "gpus", "", "`NUMBER` of GPUs that tasks may use (default all)\nthe Docker engine detects them")
 	flags.StringVar(&f.cpus, "cpus", "", "cores that tasks may use (default all)")
 	flags.StringVar(&f.memory, "memory", "", "memory that tasks may use, such as 4GiB (default all)")
 	flags.StringArrayVarP(&f.labels, "label", "l", nil,
-		"`KEY=VALUE` label for this node; tasks are spread across the values of the zone label")
+		"`KEY=VALUE` label for this node\ntasks are spread across the values of the zone label")
 	flags.StringVar(&f.keepImages, "keep-images", "1d",
-		"`TIME` to keep unused images that orch pulled: 12h, 7d, or 0 for forever; they are removed earlier if disk space is low")
+		"`TIME` to keep unused images that orch pulled\n12h, 7d, or 0 for forever; they are removed earlier if disk space is low")
 	flags.StringVar(&f.tokenFile, "token-file", "", "file with the cluster's join token; - is standard input")
 	flags.StringVar(&f.token, "token", "", "join token; visible in ps and the shell history, so prefer --token-file")
 	flags.StringVar(&f.logLevel, "log-level", "info", "error, warning, info or debug")
 	flags.StringVar(&f.TLSCert, "tls-cert", "",
-		"PEM `FILE` with the TLS certificate chain for the API (default: a certificate issued by the cluster)")
+		"PEM `FILE` with the API's TLS certificate chain\nby default, the cluster issues a certificate")
 	flags.StringVar(&f.TLSKey, "tls-key", "", "`FILE` with the private key for --tls-cert")
 	flags.BoolVar(&f.Profiling, "pprof", false, "serve Go profiles at /debug/pprof/ on the API (loopback only)")
 	flags.StringVar(&f.logFormat, "log-format", "text", "text or json")

@@ -25,26 +25,31 @@ func NewJoinCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "join [PEER...]",
 		Short: "Join this host to a cluster",
-		Long: `Join this host to the cluster that PEER belongs to. PEER is a node's gossip address, as HOST or
-HOST:PORT (default port 7071). Use dns:NAME or dns:NAME:PORT to find nodes in the A, AAAA and
+		Long: `PEER is the gossip address of any node, as HOST or HOST:PORT (default port 7071). To get the
+join token, run orch token on that node. If no agent is running on this host, the command runs
+one in the foreground, like orch start.
+
+A single node that has never had a job switches clusters automatically. On any other node, run
+orch leave first.
+
+Details:
+Use dns:NAME or dns:NAME:PORT to find nodes in the A, AAAA and
 SRV records of NAME. Without PEER, the command searches the local network for nodes of the
 token's cluster that run with --discover.
 
-If an agent is running on this host, the command returns once that agent has joined. A single
-node that has never had a job switches clusters automatically. On any other node, run orch leave
-first. A node needs no token to reconnect to its own cluster, for example after all addresses
+If an agent is running on this host, the command returns once that agent has joined.
+A node needs no token to reconnect to its own cluster, for example after all addresses
 have changed.
 
-If no agent is running, the command runs the agent in the foreground, like orch start. It exits
-with an error if the join times out.
+An agent that the command starts exits with an error if the join times out.
 
 A host behind NAT only needs to reach TCP ports 7071 and 7072 on one node.
 
 The token is read from --token-file, ORCH_TOKEN_FILE, ORCH_TOKEN or the terminal. If another
 user's program listens at --api, the token is sent only if that program proves to be the agent
 for --data-dir.`,
-		Example: `  orch join 203.0.113.7                                                    # asks for the token
-  orch join                                                                # finds a node in this network
+		Example: `  orch join 203.0.113.7  # asks for the token
+  orch join              # finds a node in this network
   ssh root@203.0.113.7 orch token | orch join 203.0.113.7 --token-file -`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {

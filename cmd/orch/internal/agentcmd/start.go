@@ -15,22 +15,23 @@ func NewStartCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "start",
 		Short: "Start the agent on this host (runs in the foreground)",
-		Long: `Start the agent, which makes this host a node. The agent runs in the foreground until SIGTERM or
+		Long: `The agent makes this host a node, and runs in the foreground until SIGTERM or
 Ctrl-C. Tasks keep running when it stops, and the next agent adopts them.
 
 With an existing data directory, the node keeps its cluster, name and address unless you
-override them. With an empty data directory, the node creates a new cluster.
+override them. With an empty data directory, the node creates a new cluster, unless you pass --join.
 
-With --join, a new node joins the given peers instead. It retries forever and never creates its
+Every flag can also be set as an environment variable, such as ORCH_DATA_DIR for --data-dir.
+
+Details:
+With --join, a new node joins the given peers. It retries forever and never creates its
 own cluster. The join is complete once another node has connected back to it. If that connection
 fails, for example behind NAT or a firewall, the node joins anyway and logs a note. If any node
 runs 0.3.0, the agent exits instead.
 
 With --join dns:NAME, the node resolves NAME periodically and contacts every address. All nodes
 can therefore use the same --join and token, and start in any order. SRV records include a port.
-Other records use port 7071, or the port in dns:NAME:PORT.
-
-Every flag can also be set as an environment variable, such as ORCH_DATA_DIR for --data-dir.`,
+Other records use port 7071, or the port in dns:NAME:PORT.`,
 		Example: `  sudo orch start --isolate
   sudo orch start --advertise tailscale0 --label zone=eu
   orch start --join dns:nodes.example.org --token-file token

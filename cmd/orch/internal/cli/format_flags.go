@@ -26,7 +26,7 @@ func (f *FormatFlags) Register(cmd *cobra.Command, usual string) {
 		f.Allowed = output.Formats
 	}
 	cmd.Flags().StringVarP(&f.Format, "output", "o", usual, "output `FORMAT`: "+strings.Join(f.Allowed, ", "))
-	cmd.Flags().StringVar(&f.Template, "format", "", "print each item with this Go `TEMPLATE` ('{{.Name}}'), or json")
+	cmd.Flags().StringVar(&f.Template, "format", "", "Go `TEMPLATE` for each item ('{{.Name}}'), or json")
 	CompleteFlag(cmd, "output", f.Allowed...)
 	CompleteFlag(cmd, "format", "json", "{{json .}}")
 }

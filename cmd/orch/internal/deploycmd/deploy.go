@@ -40,10 +40,14 @@ func NewCommand(env *console.Env) *cobra.Command {
 		Use:        "deploy [FILE|SERVICE...]",
 		SuggestFor: []string{"up", "compose", "stack"},
 		Short:      "Deploy a Compose project to the cluster",
-		Long: `Deploy a Compose project to the cluster and wait until it is running. Without FILE, orch looks for
-compose.yaml or docker-compose.yml in the current directory and its parents. With SERVICE, only that
-service and its dependencies are deployed; a file of the same name takes precedence. Flags such as
---scale and --build-arg apply to this deploy only.
+		Long: `Deploy compose.yaml or FILE, and wait until the project is running. With SERVICE, only that service
+and its dependencies are deployed. Deploy again to apply changes. To undo: orch rollback -p PROJECT
+
+Writable directories are not uploaded. Missing directories are created empty on the node.
+
+Details:
+Without FILE, orch looks for compose.yaml or docker-compose.yml in the current directory and its parents. A file
+takes precedence over a service of the same name. Flags such as --scale and --build-arg apply to this deploy only.
 
 Each service becomes a job: web in the project shop is the job shop-web. In the project directory,
 other commands also accept the service name: orch logs web. Services reach each other by name, and
@@ -70,12 +74,12 @@ to an earlier one with orch rollback -p. Deploys of the same project run one at 
 If a service fails or no node has capacity for it, the services that depend on it are not changed.
 Exit codes are the same as for orch run.`,
 		Example: `  orch deploy
-  orch deploy web                                        # and what web depends on
-  orch deploy --no-deps --force-recreate web             # new tasks for web alone
+  orch deploy web                             # and what web depends on
+  orch deploy --no-deps --force-recreate web  # new tasks for web alone
   orch deploy compose.yaml production.yaml --prune
   orch deploy --dry-run
-  orch ps -p shop                                        # the tasks of the project
-  orch rm -p shop --volumes                              # remove it with its data`,
+  orch ps -p shop                             # the tasks of the project
+  orch rm -p shop --volumes                   # remove it with its data`,
 		RunE:              d.run,
 		ValidArgsFunction: d.completeArguments,
 	}

@@ -39,12 +39,15 @@ func NewInstallCommand(env *console.Env, version api.Version) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "install [USER@]HOST[:PORT]...",
 		Short: "Install orch on hosts over SSH and join them into a cluster",
-		Long: `Install orch on Linux hosts with systemd and Docker, and join them into one cluster. The command
+		Long: `The hosts need Linux, systemd and Docker. The command
 uses your ssh client, and must log in as root or as a user with passwordless sudo.
 
 The hosts join the cluster selected by --api, ORCH_API or a context, or else the local host's
 cluster. If there is no such cluster, they join the first host, which creates a cluster unless
-it is already a node. If the cluster's address is not ssh://USER@HOST, the local host or one of
+it is already a node.
+
+Details:
+If the cluster's address is not ssh://USER@HOST, the local host or one of
 the listed hosts must be a node of that cluster. If any hosts are behind NAT, also list a server
 with a public address, either new or already a node.
 

@@ -88,7 +88,7 @@ func TestDollarInAPasswordIsNotShown(t *testing.T) {
 
 func TestRunWithShortHostname(t *testing.T) {
 	f := clitest.NewCluster(nil)
-	help := clitest.Orch(f, "help", "run").Out
+	help := clitest.Orch(f, "run", "--help").Out
 	for line, want := range map[string]bool{"run -h": false, "run -h nginx": false, "run -d -h db1 postgres": true} {
 		r := clitest.Orch(f, strings.Fields(line)...).Want(t, exit.Done).WantOut(t, help).WantCalls(t, "")
 		if got := strings.Contains(r.Err, "--hostname NAME"); got != want {

@@ -26,7 +26,7 @@ After a rollback, the logs of the failed attempts are included.
 searches its own logs, including attempts that failed in the last day. As with journalctl, a
 lowercase string matches any case: --grep error also finds ERROR.
 For regular expressions, pipe the output to grep:
-orch logs -n all web | grep -E 'time=[0-9]{4}'
+  orch logs -n all web | grep -E 'time=[0-9]{4}'
 
 --requests prints the access log instead: the requests that all nodes served for the jobs'
 domains, or for all domains if no job is given. -n then applies per node.

@@ -36,12 +36,12 @@ func NewRunCommand(env *console.Env) *cobra.Command {
 		Use:        "run [flags] IMAGE [CMD...]",
 		SuggestFor: []string{"create", "submit", "apply"},
 		Short:      "Create a job and wait until it runs",
-		Long: `Create a job and wait until it runs.
+		Long: `Flags go before IMAGE. Ctrl-C stops waiting but does not stop the job. With -i, -t or --rm, the
+program runs in the foreground instead, and the job is removed afterwards.
 
-As with docker, flags go before IMAGE, and the remaining arguments are the command. Unsupported
-docker run flags, such as --dns, are ignored with a warning. A service counts as running once
-all its tasks have run for the --stable duration. For a batch job, the command waits until the
-job is complete.
+Details:
+Unsupported docker run flags, such as --dns, are ignored with a warning. A service counts as running once
+all its tasks have run for the --stable duration. For a batch job, the command waits until the job is complete.
 
 A task that fails is retried on another node. If it fails on three nodes, or on every eligible
 node, the command prints the reason and exits with code 6.
@@ -51,11 +51,10 @@ if the previous run is still in progress. If runs were missed because no node wa
 latest is run afterwards. Use orch stop to pause the schedule, and orch restart to run the job now.
 
 If no node has capacity, the command prints the reason and exits. The job is kept, and starts when
-capacity is available. Ctrl-C stops waiting but does not stop the job.
+capacity is available.
 
-With -i, -t or --rm, the program runs in the foreground on any node with capacity, like docker run
-without -d. The command removes the job afterwards, and returns the program's exit code, or 125 if
-orch fails.
+In the foreground, the program runs on any node with capacity, like docker run without -d.
+The command returns the program's exit code, or 125 if orch fails.
 
 --like JOB does the same with the image, variables, mounts and networks of an existing job, like
 docker compose run; omit IMAGE. If that job is running and writes to a volume or directory, a
@@ -63,12 +62,12 @@ command is required, so that its program does not run twice on the same data.
 With -d, the command runs once in the background, and its job is kept until you remove it.
 In a Compose project directory, --like also accepts a job from the file, or a service with a profile.`,
 		Example: `  orch run --name web --replicas 3 -p 80:80 -m 256m nginx:1.27
-  orch run --name db -p 127.0.0.1:6379:6379 redis:8      # reachable only from its own node
+  orch run --name db -p 127.0.0.1:6379:6379 redis:8  # local connections only
   orch run --driver process --name tick -- sh -c 'while sleep 1; do date; done'
   orch run --name nas --domain nas.lan,to=http://192.168.1.20:5000,allow=private
-  orch run -f job.json --replicas 5
+  orch run -f job.yaml --replicas 5
   orch run --dry-run -f job.json
-  orch run --schedule "0 3 * * *" --time-zone Europe/Berlin --name backup backup:1
+  orch run --schedule "0 3 * * *" --time-zone Europe/Berlin backup:1
   orch run --rm -it debian:13 bash
   orch run --like shop-web -- python manage.py migrate`,
 		RunE: r.run,
@@ -77,17 +76,18 @@ In a Compose project directory, --like also accepts a job from the file, or a se
 	f := cmd.Flags()
 	f.SetInterspersed(false)
 	registerSpec(f, &r.spec, r.spec.DefineAll())
-	f.BoolVarP(&r.request.Detach, "detach", "d", false, "do not wait until the job runs")
-	f.BoolVar(&r.request.WaitForRoom, "wait", false, "keep waiting if no node has capacity")
-	f.Var(&r.timeout, "timeout", "how long to wait; 0 means no timeout")
-	f.Var(&r.stable, "stable", "how long all tasks must stay up before the job counts as running")
-	f.BoolVar(&r.request.DryRun, "dry-run", false, "show where the tasks would run (or why not) and with which data; change nothing")
+	f.BoolVarP(&r.request.Detach, "detach", "d", false, "do not wait for the job")
+	f.BoolVar(&r.request.WaitForRoom, "wait", false, "wait for free capacity")
+	f.Var(&r.timeout, "timeout", "how long to wait\n0 means no timeout")
+	f.Var(&r.stable, "stable", "minimum uptime to wait for\nall tasks must stay up this long before the job counts as running")
+	f.BoolVar(&r.request.DryRun, "dry-run", false,
+		"preview without changing anything\nshows where the tasks would run (or why not) and with which data")
 	cli.WithoutDataFlag(cmd, &r.request.WithoutData)
-	f.BoolVarP(&r.request.Stdin, "interactive", "i", false, "attach stdin; with -d, keep stdin open without input")
-	f.BoolVarP(&r.request.TTY, "tty", "t", false, "allocate a terminal, attached to yours unless -d is given")
-	f.BoolVar(&r.request.Remove, "rm", false, "run in the foreground, and remove the job when the program exits")
-	f.StringVar(&r.like, "like", "", "run a one-off command with the configuration of this `JOB`")
-	f.StringVar(&r.request.IfMatch, "if-match", "", "replace the existing job if it has this `ETAG`; * matches any")
+	f.BoolVarP(&r.request.Stdin, "interactive", "i", false, "attach stdin\nwith -d, keep stdin open without input")
+	f.BoolVarP(&r.request.TTY, "tty", "t", false, "allocate a terminal\nit is attached to yours unless -d is given")
+	f.BoolVar(&r.request.Remove, "rm", false, "run in the foreground, then remove the job")
+	f.StringVar(&r.like, "like", "", "run a one-off command configured like `JOB`")
+	f.StringVar(&r.request.IfMatch, "if-match", "", "replace the job if its `ETAG` matches\n* matches any")
 	r.format.Register(cmd, "name")
 	completeLike(env, cmd)
 	return cmd

@@ -48,12 +48,13 @@ func NewUpdateCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "update [flags] JOB [-- CMD...]",
 		Short: "Change a job and wait until its tasks are replaced",
-		Long: `Change a job, and wait until its tasks are replaced.
-
-Settings that you do not specify are unchanged. -e and -l add to the job's variables and
+		Long: `Settings that you do not specify are unchanged. -e and -l add to the job's variables and
 labels. Other repeatable flags, such as -p, -v, --tmpfs and --constraint, replace all
 existing values. Arguments after -- are the new command.
 
+By default, tasks are replaced one at a time, and a failure rolls the job back. Most changes make a batch job start over.
+
+Details:
 An empty value, as in --user "" or --tmpfs "", clears the setting or restores the image's
 default. --entrypoint "" runs the command directly, as with docker, and --entrypoint-rm restores
 the image's entry point. -p "" and --ingress "" remove all ports of that kind, and --port-rm

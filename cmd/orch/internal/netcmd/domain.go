@@ -41,7 +41,8 @@ name, path, port and the options as keys.
   tls               connect to tasks or the to= server with TLS, without verifying certificates
   strip             remove PATH from the request path, and send it in X-Forwarded-Prefix
   sticky            pin each client to a task by cookie, until the task is replaced or unreachable
-  header=NAME:VALUE set a response header (up to 64); an empty value deletes the header
+  header=NAME:VALUE
+                    set a response header (up to 64); an empty value deletes the header
   redirect=TARGET   redirect to NAME, /PATH or NAME/PATH, keeping the remaining path and the query
   to=URL            proxy from each node directly to URL, with the client's Host header.
                     In a Compose file, any service can set this, even with scale: 0
