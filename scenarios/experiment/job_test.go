@@ -22,7 +22,9 @@ func TestRefusedJobs(t *testing.T) {
 		"replica: 2":       "spec: replica: ",
 		"pull: sometimes":  "spec: pull: ",
 		"replicas: 0":      "replicas must be at least 1",
-		"priority: .nan":   "numbers finite",
+		"priority: .nan":   "priority: must be an integer",
+		"\n  user: [a]":    "f:3: run: spec: user: must be a string",
+		"\n  user: !a b":   "f:3: run: spec: a value that starts with !",
 		"privileged: true": "needs --allow privileged",
 		"type: global, constraints: [node.hostname==n1]":                                                    "cannot have constraints",
 		"volumes: [{type: bind, source: /srv, target: /d}]":                                                 "host path /srv is writable",
@@ -83,5 +85,12 @@ func TestVisitedJobs(t *testing.T) {
 		if !slices.Contains(f.Measure, experiment.FailedRequests) {
 			t.Errorf("%q: got the measures %q, want failed requests among them", tt.keys, f.Measure)
 		}
+	}
+}
+
+func TestSpecKeepsText(t *testing.T) {
+	f, err := parseSteps("run: {spec: {name: db, image: x, env: {VERSION: 1.10}}}")
+	if err != nil || f.Steps[0].Spec.Env["VERSION"] != "1.10" {
+		t.Errorf("got %+v, %v, want VERSION=1.10", f.Steps, err)
 	}
 }

@@ -2,7 +2,6 @@ package experiment
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -10,36 +9,28 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/jobfile"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/api/yamltext"
 )
 
 // spec decodes a whole job as the API does. It returns nil after a fault.
 func (p *parser) spec(n *yaml.Node, what string) any {
-	if n.Kind != yaml.MappingNode {
-		p.fault(n, "%s: expected the fields of a job, such as {name: web, image: nginx}", what)
-		return nil
-	}
-
-	var fields map[string]any
-	if err := n.Decode(&fields); err != nil {
-		p.fault(n, "%s: %v", what, err)
-		return nil
-	}
-	body, err := json.Marshal(fields)
-	if err != nil {
-		p.fault(n, "%s: all keys must be strings, and all numbers finite", what)
+	file, err := jobfile.Convert(n)
+	if fault, ok := errors.AsType[*yamltext.Error](err); ok {
+		p.fault(&yaml.Node{Line: fault.Line}, "%s: %s", what, fault.Text)
 		return nil
 	}
 
 	job := api.NewJob()
-	if err := rest.DecodeJob(body, &job); err != nil {
+	if err := rest.DecodeJob(file.JSON, &job); err != nil {
 		p.jobFaults(n, what, err)
 		return nil
 	}
 	return &job
 }
 
-// jobFaults reports err, with one fault for each field that it names.
+// jobFaults reports err, with one fault for each field that it names, at its line if the field is below at.
 func (p *parser) jobFaults(at *yaml.Node, what string, err error) {
 	invalid, ok := errors.AsType[*api.Error](err)
 	if !ok || len(invalid.Fields) == 0 {
@@ -47,7 +38,7 @@ func (p *parser) jobFaults(at *yaml.Node, what string, err error) {
 		return
 	}
 	for _, field := range invalid.Fields {
-		p.fault(at, "%s: %s: %s", what, strings.TrimPrefix(field.Pointer, "#/"), field.Detail)
+		p.fault(jobfile.Find(at, field.Pointer), "%s: %s: %s", what, strings.TrimPrefix(field.Pointer, "#/"), field.Detail)
 	}
 }
 
@@ -98,7 +89,7 @@ func (p *parser) checkJob(s Step, at *yaml.Node, given map[string]bool) {
 
 	job := s.NewJob(Sandbox{})
 	if err := cmp.Or(job.Validate(), checkSupported(job)); err != nil {
-		p.jobFaults(at, what, err)
+		p.jobFaults(&yaml.Node{Line: at.Line}, what, err) // the keys of a step are not the fields of a job
 	}
 }
 

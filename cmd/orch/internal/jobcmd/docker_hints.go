@@ -1,6 +1,8 @@
 package jobcmd
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -85,9 +87,16 @@ func flagsAfterImage(run *cobra.Command, words []string) string {
 	return strings.Join(late, " and ") + " after the image is passed to the container: put the flags of orch run before " + words[0]
 }
 
-// warnOfServiceAsImage prints a warning if the image in args, the arguments of orch run, is the name of a service in this directory.
+// warnOfServiceAsImage prints a warning if the image in args, the arguments of orch run, is the name of a service in this directory, or
+// of a JSON or YAML file.
 func warnOfServiceAsImage(env *console.Env, cmd *cobra.Command, args []string) {
 	hasImage := len(args) > 0 && !cmd.Flags().Changed("like") && cmd.Flag("driver").Value.String() == "docker"
+	if hasImage && slices.Contains([]string{".json", ".yaml", ".yml"}, strings.ToLower(filepath.Ext(args[0]))) {
+		if _, err := os.Stat(args[0]); err == nil {
+			env.Report().Warnf("%s is treated as an image name, as with docker run. To read the job from the file: orch run -f %[1]s", args[0])
+		}
+	}
+
 	if !hasImage || strings.ContainsAny(args[0], ":/") {
 		return
 	}

@@ -13,6 +13,7 @@ import (
 // TestSavedJobs runs a job from files as people save them.
 func TestSavedJobs(t *testing.T) {
 	const job, variables = "{\n\"name\": \"web\",\n\"image\": \"nginx\"}\n", "# für web\nGREETING=Grüße\nLEVEL=\"2\" \n"
+	const inYAML = "# für web\nname: web\nimage: nginx\n"
 	for name, form := range map[string]func(string) string{
 		"plain":             func(s string) string { return s },
 		"byte-order mark":   func(s string) string { return "\ufeff" + s },
@@ -22,6 +23,8 @@ func TestSavedJobs(t *testing.T) {
 		for _, s := range []clitest.Setup{
 			{Args: []string{"-f", clitest.Save(t, form(job))}},
 			{Args: []string{"-f", "-"}, Stdin: form(job)},
+			{Args: []string{"-f", clitest.Save(t, form(inYAML))}},
+			{Args: []string{"-f", "-"}, Stdin: form(inYAML)},
 		} {
 			f := clitest.NewCluster(nil)
 			s.Args = append([]string{"run", "-d", "--env-file", clitest.Save(t, form(variables))}, s.Args...)
@@ -77,5 +80,19 @@ func TestInspectAndRun(t *testing.T) {
 	got := clitest.Orch(f, "run", "-d", "-f", clitest.Save(t, clitest.PowerShell(printed.Out)))
 	if got.Code != 0 || len(f.JobList) != 1 || len(f.JobList[0].Differs(want)) > 0 {
 		t.Errorf("got %s and the jobs %+v, want %+v", got.Text(), f.JobList, want)
+	}
+}
+
+func TestJobFileMistakes(t *testing.T) {
+	t.Chdir(t.TempDir())
+	testkit.Write(t, "job.yaml", "name: web\nimge: nginx\n")
+	testkit.Write(t, "stack.yaml", "services: {web: {image: nginx}}\n")
+	f := clitest.NewCluster(nil)
+
+	clitest.Orch(f, "run", "-f", "job.yaml").Want(t, exit.Usage, "job.yaml: line 2: imge: is not a known field; did you mean image?")
+	clitest.Orch(f, "run", "-f", "stack.yaml").Want(t, exit.Usage, "orch deploy")
+	clitest.Orch(f, "run", "-d", "job.yaml").Want(t, exit.Done, "orch run -f job.yaml")
+	if got := clitest.Orch(f, "run", "-d", "other.yaml").Want(t, exit.Done).Text(); strings.Contains(got, "run -f") {
+		t.Errorf("got %s, want no hint for a file that does not exist", got)
 	}
 }

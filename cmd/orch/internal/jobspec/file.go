@@ -2,16 +2,15 @@ package jobspec
 
 import (
 	"encoding/json"
-	"errors"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/jobfile"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
 )
 
-// readFile applies -f: it decodes the JSON file of that name into job. The name - is the standard input, and "" is no file.
+// readFile applies -f: it decodes the JSON or YAML file of that name into job. The name - is the standard input, and "" is no file.
 func (f *Flags) readFile(job *api.Job, name string) error {
 	if name == "" {
 		return nil
@@ -22,11 +21,12 @@ func (f *Flags) readFile(job *api.Job, name string) error {
 		read = func(string) (string, error) { return text.Read(f.Stdin) }
 	}
 	saved, err := read(name)
-	if err == nil && strings.TrimSpace(saved) == "" {
-		err = errors.New("the file is empty")
+	var file jobfile.File
+	if err == nil {
+		file, err = jobfile.Parse(unwrap(saved))
 	}
 	if err == nil {
-		err = rest.DecodeJob(unwrap(saved), job)
+		err = file.Locate(rest.DecodeJob(file.JSON, job))
 	}
 	if err != nil {
 		return exit.Usagef("%s: %s", name, err)
