@@ -13,6 +13,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/template"
 	"github.com/compose-spec/compose-go/v2/types"
 	"go.yaml.in/yaml/v4"
+
+	"github.com/exitae337/orchestergo/api/yamltext"
 )
 
 // located matches the errors of compose-go that name a key. The first group is the path of the key, and the second one the
@@ -61,12 +63,20 @@ func (p *Project) explain(err error, names []string, env types.Mapping) error {
 			return syntax
 		}
 	}
+	for _, f := range p.allDocuments(names) {
+		if f.isJob() {
+			return fmt.Errorf("%s is a job file, not a Compose file. To run it: orch run -f FILE", f.name)
+		}
+	}
+
 	var causes []error
 	for _, name := range names {
 		if f, err := readFile(name); err == nil {
 			p.files = append(p.files, f)
 			content, _ := readRegular(name) // readFile has read it
-			causes = append(causes, noBreakSpace.in(f.name, strings.Split(string(content), "\n")))
+			if err := yamltext.FindNoBreakSpace(string(content)); err != nil {
+				causes = append(causes, inFile(f.name, err))
+			}
 		}
 	}
 	text := strings.TrimPrefix(err.Error(), "decoding failed due to the following error(s):\n\n")

@@ -2,9 +2,9 @@ package compose
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -13,6 +13,9 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/exitae337/orchestergo/api/yamltext"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
 )
 
 // file is a Compose file as it is written. It tells on which line something is.
@@ -47,20 +50,38 @@ func (p *Project) documents(name string) ([]file, error) {
 	return parseYAML(shorten(name), content)
 }
 
+// allDocuments returns the documents of the named files, leaving errors to compose-go.
+func (p *Project) allDocuments(names []string) (all []file) {
+	for _, name := range names {
+		docs, _ := p.documents(name)
+		all = append(all, docs...)
+	}
+	return all
+}
+
 // parseYAML returns the documents in the content of the named file, up to the first error.
 func parseYAML(name string, content []byte) (docs []file, err error) {
-	decoder := yaml.NewDecoder(bytes.NewReader(content))
-	for {
-		var doc yaml.Node
-		switch err := decoder.Decode(&doc); {
-		case errors.Is(err, io.EOF):
-			return docs, nil
-		case err != nil:
-			return docs, explainSyntax(name, content, err)
-		case len(doc.Content) > 0:
-			docs = append(docs, file{name, doc.Content[0]})
+	roots, err := yamltext.Documents(content)
+	for _, root := range roots {
+		if err := yamltext.CheckAliases(root, 2*maxFile); err != nil {
+			return docs, inFile(name, err)
 		}
+		docs = append(docs, file{name, root})
 	}
+	if err == nil {
+		return docs, nil
+	}
+
+	decoded, notText := text.Decode(content)
+	return docs, inFile(name, cmp.Or(notText, yamltext.Explain(decoded, err)))
+}
+
+// inFile prefixes err with the name of a file, and with the line if it has one.
+func inFile(name string, err error) error {
+	if fault, ok := errors.AsType[*yamltext.Error](err); ok {
+		return fmt.Errorf("%s:%d: %s", name, fault.Line, fault.Text)
+	}
+	return fmt.Errorf("%s: %w", name, err)
 }
 
 // isRegular reports whether the named file exists and can be read more than once, unlike a pipe.

@@ -88,8 +88,9 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 		}
 	})
 	p.Named = s.Project != "" || o.Environment[consts.ComposeProjectName] != ""
-	p.Project, err = p.loadFiles(ctx, o)
+	p.Project, err = loadFiles(ctx, p, o, o.LoadProject)
 	if err == nil {
+		p.warnOfResets()
 		err = p.resolve(ctx, s)
 	}
 	var hint error
@@ -141,14 +142,6 @@ func (p *Project) open(s Source, more ...cli.ProjectOptionsFn) (o *cli.ProjectOp
 	}
 	restore, err = feedStdin(p.stdin)
 	return o, restore, err
-}
-
-// loadFiles has compose-go load the files that o names, unless the variables of one that they include cannot be read.
-func (p *Project) loadFiles(ctx context.Context, o *cli.ProjectOptions) (*types.Project, error) {
-	if err := p.checkIncluded(o); err != nil {
-		return nil, err
-	}
-	return o.LoadProject(ctx)
 }
 
 // resolve enables the services that s asks for, reads their files of variables, and adds the derived services.
@@ -203,7 +196,7 @@ func (p *Project) options(s Source, more ...cli.ProjectOptionsFn) (*cli.ProjectO
 		cli.WithWorkingDirectory(s.ProjectDir), cli.WithEnv(s.Environ), cli.WithEnvFiles(s.EnvFiles...), p.withDotEnv,
 		cli.WithConfigFileEnv, cli.WithDefaultConfigPath,
 		cli.WithEnvFiles(s.EnvFiles...), withSizes, p.withDotEnv, // again, since the files may lie in another directory
-		cli.WithDefaultProfiles(s.Profiles...), cli.WithName(s.Project), cli.WithLoadOptions(allowReplicaMounts),
+		cli.WithDefaultProfiles(s.Profiles...), cli.WithName(s.Project), cli.WithLoadOptions(allowReplicaMounts, allowQuotedModes),
 		p.withSizesOfOthers, cli.WithoutEnvironmentResolution, cli.WithoutLabelsResolution, // see readEnvFiles
 	}
 	return cli.NewProjectOptions(s.Files, slices.Concat(usual, more)...)
@@ -222,11 +215,7 @@ func Uninterpolated(ctx context.Context, s Source) (map[string]any, error) {
 		return nil, err
 	}
 	defer restoreStdin()
-	var model map[string]any
-	err = p.checkIncluded(o)
-	if err == nil {
-		model, err = o.LoadModel(ctx)
-	}
+	model, err := loadFiles(ctx, p, o, o.LoadModel)
 	if err != nil {
 		return nil, p.explain(err, o.ConfigPaths, o.Environment)
 	}
@@ -245,7 +234,7 @@ func Name(ctx context.Context, s Source) string {
 	if err != nil || len(o.ConfigPaths) == 0 {
 		return ""
 	}
-	if loaded, err := p.loadFiles(ctx, o); err == nil {
+	if loaded, err := loadFiles(ctx, p, o, o.LoadProject); err == nil {
 		return loaded.Name
 	}
 	dir, _ := o.GetWorkingDir() // "" has no name either

@@ -10,6 +10,9 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/cli"
 	"github.com/compose-spec/compose-go/v2/loader"
+	"go.yaml.in/yaml/v4"
+
+	"github.com/exitae337/orchestergo/api/yamltext"
 )
 
 // maxFile is how many bytes a Compose file or a file with variables can have. compose-go reads them whole, and needs many
@@ -65,7 +68,7 @@ func (g *sizeChecker) Accept(path string) bool {
 	return err != nil
 }
 
-// Load fails if path names a file that is too large, and else returns path.
+// Load fails if path names a file that is too large, also with its aliases expanded, and else returns path.
 func (g *sizeChecker) Load(_ context.Context, path string) (string, error) {
 	for _, dir := range g.dirs {
 		name := path
@@ -77,6 +80,13 @@ func (g *sizeChecker) Load(_ context.Context, path string) (string, error) {
 		}
 		if info, err := os.Stat(name); err != nil || info.IsDir() {
 			continue
+		}
+		if !g.found[name] {
+			content, _ := readRegular(name) // compose-go reports other faults
+			roots, _ := yamltext.Documents(content)
+			if err := yamltext.CheckAliases(&yaml.Node{Content: roots}, 2*maxFile); err != nil {
+				return "", inFile(shorten(name), err)
+			}
 		}
 		g.found[name] = true
 		if !slices.Contains(g.dirs, filepath.Dir(name)) {

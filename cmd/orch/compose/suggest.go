@@ -28,6 +28,19 @@ func (p *Project) isService(path []string) bool {
 	})
 }
 
+// isJob reports whether f has the fields of a job instead of services. orch inspect prints a job in a list.
+func (f file) isJob() bool {
+	root := f.root
+	if root.Kind == yaml.SequenceNode && len(root.Content) == 1 {
+		root = root.Content[0]
+	}
+	_, services := child(root, "services")
+	return services == nil && slices.ContainsFunc([]string{"image", "driver", "domains"}, func(key string) bool {
+		_, value := child(root, key)
+		return value != nil && value.Kind != yaml.MappingNode
+	})
+}
+
 // kindOf returns the path of an unknown key without the names and indexes before it, as the table of keys has paths. Jobs and the steps of
 // pre_start count as services.
 func kindOf(path []string) string {
