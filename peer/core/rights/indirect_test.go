@@ -93,6 +93,7 @@ func TestWhatAJobMayHaveAgain(t *testing.T) {
 		"the port of a stopped job": {jobs{job("blog", "web", ingress, stopped)}, web, web, ""},
 
 		"a name from another network": {jobs{db, pg, wiki}, db, joined, "infra-pg"},
+		"a name that is now an alias": {jobs{db, pg, wiki}, joined, joined, "infra-pg"},
 		"the name of a batch job":     {jobs{db, blogDB, wiki}, batch, joined, "blog-db"},
 		"an alias that is taken":      {jobs{pg}, aliased, aliased, "infra-pg"},
 		"the port of a domain":        {jobs{job("blog", "web", serves("blog.lan"), stopped)}, web, web, "serves a domain"},

@@ -28,7 +28,9 @@ func (c *Cluster) checkDNSNames(token api.Token, current, next *api.Job) error {
 	}
 
 	for contest := range c.Contests(current, next) {
-		if c.hadName(contest.Name, contest.Client.Networks()...) {
+		// An admin may have taken the job off the network in order to give its name to another job, as an alias.
+		displacesAlias := contest.Displaces && hasAlias(contest.Holder, contest.Name)
+		if !displacesAlias && c.hadName(contest.Name, contest.Client.Networks()...) {
 			continue
 		}
 

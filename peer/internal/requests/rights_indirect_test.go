@@ -224,6 +224,8 @@ func TestClusterTokenGetsItsNameBack(t *testing.T) {
 		c.Did(n.Agent.Put(ci, web, o))
 		c.Did(n.Agent.Put(ci, inProject("shop", "shop-db"), o))
 		c.Pass(time.Second)
+		c.Submit(n, shared("blog", "blog-web"))
+		c.Pass(time.Second)
 		c.Submit(n, shared("infra", "infra-all", "web", "db"))
 		c.Submit(n, shared("wiki", "wiki-app"))
 		c.Refused(api.Forbidden, "infra-all")(n.Agent.Put(ci, shared("shop", "shop-db"), o))
