@@ -128,7 +128,7 @@ func (h *holder) acceptAll() {
 			return
 		}
 		if err != nil { // such as too many open files
-			time.Sleep(50 * time.Millisecond)
+			time.Sleep(50 * time.Millisecond) //nolint:forbidigo // no event announces a free file descriptor
 			continue
 		}
 

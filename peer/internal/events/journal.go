@@ -75,7 +75,7 @@ func (j *Journal) Run(ctx context.Context, l *Log) error {
 		case len(some) == eventBatch:
 			continue
 		case ending:
-			return nil //nolint:nilerr // the end of ctx is no failure
+			return nil // the end of ctx is no failure
 		case len(some) > 0:
 			news, pause = nil, time.After(writeEvery) // others that come soon are written together
 		}
