@@ -118,11 +118,11 @@ func scalar(e entry, t reflect.Type) string {
 	case e.name != "mode": // only file permissions are octal
 		text = leadingZeros.ReplaceAllString(text, "$1$2")
 	}
-	if json.Valid([]byte(text)) {
+	if json.Valid([]byte(text)) && e.value.Tag != "!!float" {
 		return text
 	}
 
-	// YAML has more spellings than JSON, such as .5, 0400 and True.
+	// YAML has more spellings than JSON, such as .5, 0400 and True. Scenario files may also have 2.0 for an integer.
 	var value any
 	decodeErr := e.value.Decode(&value)
 	converted, err := json.Marshal(value)
