@@ -78,6 +78,11 @@ func TestStartErrors(t *testing.T) {
 	t.Run("data directory in use", func(t *testing.T) {
 		wants(ctx, t, l, []string{first.DataDir, "in use"}, "start", "--data-dir", first.DataDir, "--ports", freeBlock(t))
 	})
+	t.Run("join at the ports of another directory's agent", func(t *testing.T) {
+		base := strconv.Itoa(first.Base)
+		wants(ctx, t, l, []string{base, "in use", "--ports"}, "join", other.Nodes()[0].GossipAddr(),
+			"--token-file", otherToken, "--data-dir", t.TempDir(), "--ports", base)
+	})
 	t.Run("unknown driver", func(t *testing.T) {
 		wants(ctx, t, l, []string{"warp"}, "start", "--data-dir", t.TempDir(), "--ports", freeBlock(t), "--drivers", "warp")
 	})

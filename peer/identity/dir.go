@@ -141,6 +141,20 @@ func (d *Dir) loadKey() error {
 	return nil
 }
 
+// ReadID returns the node ID of the data directory dir without locking it. The error wraps [fs.ErrNotExist] if no agent has run there.
+func ReadID(dir string) (api.NodeID, error) {
+	b, err := os.ReadFile(filepath.Join(dir, "key"))
+	if err != nil {
+		return "", err
+	}
+	key, err := crypto.UnmarshalPrivateKey(b)
+	if err != nil {
+		return "", fmt.Errorf("cannot read the key in %s: %w", dir, err)
+	}
+	id, err := peer.IDFromPrivateKey(key)
+	return api.NodeID(id.String()), err
+}
+
 // ReadSecret reads the secret in the data directory dir without locking it.
 func ReadSecret(dir string) (s Secret, ok bool, err error) {
 	path := filepath.Join(dir, "secret")

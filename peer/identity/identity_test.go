@@ -73,6 +73,16 @@ func TestTokenWithWrongEnd(t *testing.T) {
 	}
 }
 
+func TestTokenCutShort(t *testing.T) {
+	for _, token := range []string{identity.NewSecret().Token(), identity.NewSecret().Next().Token()} {
+		for n := len(identity.JoinPrefix); n < len(token); n++ {
+			if _, err := identity.ParseToken(token[:n]); err == nil || !strings.Contains(err.Error(), "incomplete") {
+				t.Errorf("%d of %d characters: got %v, want that the token is incomplete", n, len(token), err)
+			}
+		}
+	}
+}
+
 func TestHostileTokens(t *testing.T) {
 	good := identity.NewSecret().Token()
 	for _, token := range []string{"", "x", "orch-join-1-", "orch-join-2-" + good[12:], "ORCH-JOIN-1-" + good[12:],

@@ -61,9 +61,15 @@ func ParseToken(token string) (Secret, error) {
 		size += len(s.Cluster)
 	}
 	b, err := base64.RawURLEncoding.DecodeString(text)
-	if !ok || err != nil || len(b) != size+4 {
+	missing := base64.RawURLEncoding.EncodedLen(size+4) - len(text)
+	switch {
+	case !ok:
 		return s, errors.New("invalid join token (expected the prefix " + JoinPrefix + " or " + rotatedPrefix +
 			"; to print the token, run on a node of the cluster: orch token)")
+	case missing > 0:
+		return s, fmt.Errorf("the join token is incomplete (%d of %d characters); copy it again", len(token), len(token)+missing)
+	case err != nil || len(b) != size+4:
+		return s, errors.New("the join token is mistyped (wrong length or invalid characters)")
 	}
 	_, err = base64.RawURLEncoding.Strict().DecodeString(text) // the last character may have bits that the check sum does not cover
 	if sum := sha256.Sum256(b[:size]); err != nil || string(sum[:4]) != string(b[size:]) {

@@ -43,7 +43,7 @@ func TestSystemd(t *testing.T) {
 func TestJoinAsks(t *testing.T) {
 	token := identity.NewSecret().Token()
 	run := func(f *clitest.Fake, stdin string, more ...string) clitest.Result {
-		args := append([]string{"join", "n1", "n2:7171", "--token-file", "-", "--data-dir", t.TempDir()}, more...)
+		args := append([]string{"join", "n1", "n2:7171", "--token-file", "-"}, more...)
 		return clitest.Call(f, clitest.Setup{Stdin: stdin, Args: args})
 	}
 	f := clitest.NewCluster(nil)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 	"time"
 
@@ -60,7 +61,7 @@ for --data-dir.`,
 				return exit.Usagef("--join-timeout must be above 0, and at most %s", api.MaxJoinTimeout)
 			}
 			f.Seeds = args
-			running, err := findAgent(cmd.Context(), env, &f, socketToJoin(cmd, env, &f))
+			running, err := agentToJoin(cmd, env, &f)
 			if errors.Is(err, rest.ErrUnreachable) {
 				running, err = nil, nil
 			}
@@ -160,27 +161,52 @@ func knowsOthers(ctx context.Context, running console.Client) bool {
 	return err == nil && c.Nodes.Known > 1
 }
 
-// socketToJoin returns the address of the Unix socket of the local agent that orch join is meant for. It returns "" if that agent
-// has no socket, or if the user has named the address of its API.
-func socketToJoin(cmd *cobra.Command, env *console.Env, f *agentFlags) string {
-	switch {
-	case cmd.Flags().Changed("api") || env.Getenv("ORCH_API") != "" || f.ports != 0:
-		return ""
-	case f.OwnDataDir:
-		return cli.AgentSocket(env, f.DataDir)
+// agentToJoin returns a client of the local agent that orch join is meant for. If the user has named a data directory, an agent of another
+// directory is an error. The error wraps [rest.ErrUnreachable] if no agent runs.
+func agentToJoin(cmd *cobra.Command, env *console.Env, f *agentFlags) (console.Client, error) {
+	namedDir := ""
+	if cmd.Flags().Changed("data-dir") || env.Getenv(cli.FlagVariable("data-dir")) != "" {
+		namedDir = f.DataDir
 	}
-	return cli.AgentSocket(env, "")
+	namesAPI := cmd.Flags().Changed("api") || env.Getenv("ORCH_API") != "" || f.ports != 0
+	if !namesAPI {
+		if socket := cli.AgentSocket(env, namedDir); socket != "" {
+			return env.NewClient([]string{socket}, "")
+		}
+	}
+
+	ctx, cancel := context.WithTimeout(cmd.Context(), console.RequestTimeout)
+	defer cancel()
+	running, err := findAgent(ctx, env, f)
+	if err != nil || namedDir == "" {
+		return running, err
+	}
+	return running, checkDataDir(ctx, env, f, running)
 }
 
-// findAgent returns a client of the agent that runs on this machine: through socket unless that is "", and otherwise at the API's
-// address. There it first tries without a token, since another program may be listening. The error wraps [rest.ErrUnreachable] if no
-// agent runs.
-func findAgent(ctx context.Context, env *console.Env, f *agentFlags, socket string) (console.Client, error) {
-	if socket != "" {
-		return env.NewClient([]string{socket}, "")
+// checkDataDir returns an error if the running agent is not that of f.DataDir. It only warns if the user cannot read that directory.
+func checkDataDir(ctx context.Context, env *console.Env, f *agentFlags, running console.Client) error {
+	id, err := identity.ReadID(f.DataDir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		env.Report().Warnf("cannot verify that the agent at %s uses the data directory %s: %v", f.API, f.DataDir, err)
+		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
-	defer cancel()
+
+	// Every authenticated response names its node, even the error of a node that is still waiting for its cluster.
+	_, err = running.Version(ctx)
+	view, seen := running.View()
+	switch {
+	case err != nil && !seen:
+		return err
+	case id != "" && view.Node.Short() == id.Short():
+		return nil
+	}
+	return &exit.Fault{Code: exit.Error, Err: fmt.Errorf("%s is in use by an agent whose data directory is not %s", f.API, f.DataDir),
+		Hint: "set a different port with --ports or --api; to join with the running agent, omit --data-dir"}
+}
+
+// findAgent returns a client of the agent at the API's address. It first tries without a token, since another program may be listening.
+func findAgent(ctx context.Context, env *console.Env, f *agentFlags) (console.Client, error) {
 	c, err := localClient(env, f, "")
 	if err != nil {
 		return nil, err
@@ -198,7 +224,8 @@ func findAgent(ctx context.Context, env *console.Env, f *agentFlags, socket stri
 	if err != nil || !ok {
 		return nil, api.Errorf(api.Forbidden,
 			"the agent at %s requires the token of its current cluster, which was not found in %s", f.API, f.DataDir).
-			WithHint("set --data-dir to the agent's data directory, and run this command as a user who can read it")
+			WithHint("set --data-dir to the agent's data directory, and run this command as a user who can read it; " +
+				"to start a second agent, set a different port with --ports")
 	}
 	return localClient(env, f, secret.APIToken())
 }

@@ -37,6 +37,8 @@ type neighbour struct {
 	token string // what it demands
 	key   []byte // what it proves to have
 	at    string // unix:///PATH; "" is a port of 127.0.0.1
+
+	node api.NodeID // what it claims to be
 }
 
 // TestNeighbour is not a test but the program of the other user. It prints the secrets that
@@ -54,6 +56,7 @@ func TestNeighbour(t *testing.T) {
 	l, err := net.Listen(network, address)
 	testkit.Must(t, err)
 	f := clitest.ExampleCluster()
+	f.OwnView.Node = api.NodeID(os.Getenv("NEIGHBOUR_NODE"))
 	f.Joined = api.Joined{Cluster: api.Cluster{ID: "p7nsv65s"}}
 	orch := rest.NewServer(rest.Config{Service: f, View: func() api.View { return f.OwnView },
 		Token: os.Getenv("NEIGHBOUR_TOKEN"), Key: key, Log: testkit.Quiet()})
@@ -85,7 +88,7 @@ func (n neighbour) start(t *testing.T) (address string, sent func() string) {
 	t.Helper()
 	cmd := exec.Command("/proc/self/exe", "-test.run=^TestNeighbour$")
 	cmd.Env = append(os.Environ(), "NEIGHBOUR="+n.kind, "NEIGHBOUR_AT="+n.at, "NEIGHBOUR_TOKEN="+n.token,
-		"NEIGHBOUR_KEY="+hex.EncodeToString(n.key))
+		"NEIGHBOUR_KEY="+hex.EncodeToString(n.key), "NEIGHBOUR_NODE="+string(n.node))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: anotherUser, Gid: anotherUser}}
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
@@ -124,9 +127,8 @@ func TestStrangers(t *testing.T) {
 	public := t.TempDir() // where another user can make a socket
 	testkit.Must(t, errors.Join(os.Chmod(filepath.Dir(public), 0o755), os.Chmod(public, 0o777)))
 	theirs := t.TempDir()
-	if _, err := identity.Open(theirs); err != nil {
-		t.Fatal(err)
-	}
+	their, err := identity.Open(theirs)
+	testkit.Must(t, err)
 	testkit.Must(t, os.Chown(filepath.Join(theirs, "key"), anotherUser, anotherUser))
 	join := "join 192.0.2.1 --data-dir " + ours.Path
 	const whose = "belongs to the user with ID 54321, not to root or you\nhint: if the process is your agent, run this command as the same user "
@@ -153,8 +155,10 @@ func TestStrangers(t *testing.T) {
 		{"an agent on a socket", neighbour{kind: "old", at: unixScheme + public + "/b"}, "jobs", 0, "", ""},
 		{"an agent that has the token", neighbour{kind: "new", token: secret.APIToken()}, "jobs", 0, "", secret.APIToken()},
 		{"the agent of the directory", neighbour{kind: "new", key: key}, join, 0, "", secret.Token()},
-		{"an older agent of the directory's owner", neighbour{kind: "old"}, "join 192.0.2.1 --data-dir " + theirs, 0, "", secret.Token()},
+		{"an older agent of the directory's owner", neighbour{kind: "old", node: their.ID},
+			"join 192.0.2.1 --data-dir " + theirs, 0, "", secret.Token()},
 	} {
+		c.there.node = cmp.Or(c.there.node, ours.ID)
 		address, sent := c.there.start(t)
 		got := clitest.Call(nil, clitest.Setup{Args: append([]string{"--api", address}, strings.Fields(c.line)...),
 			Env: map[string]string{"ORCH_TOKEN": secret.Token()}})

@@ -54,7 +54,7 @@ func TestSavedTokens(t *testing.T) {
 		} {
 			f := clitest.NewCluster(nil)
 			f.Joined = api.Joined{Cluster: api.Cluster{ID: "p7nsv65s"}}
-			s.Args = append([]string{"join", "n1", "--data-dir", t.TempDir()}, s.Args...)
+			s.Args = append([]string{"join", "n1"}, s.Args...)
 			got := clitest.Call(f, s)
 			if want := "join " + secret.Token() + " [n1] 9s"; got.Code != 0 || got.Calls != want {
 				t.Errorf("%s, with %v: asked %q, want %q (%s)", name, s.Env, got.Calls, want, got.Transcript())
@@ -81,7 +81,7 @@ func TestTokensThatCannotBeRead(t *testing.T) {
 		file := clitest.Save(t, c.saved)
 		for _, s := range []clitest.Setup{
 			{Env: map[string]string{"ORCH_TOKEN_FILE": file}, Args: []string{"jobs"}},
-			{Args: []string{"join", "n1", "--data-dir", t.TempDir(), "--token-file", file}},
+			{Args: []string{"join", "n1", "--token-file", file}},
 		} {
 			f := clitest.ExampleCluster()
 			got := clitest.Call(f, s)
@@ -100,7 +100,7 @@ func TestATokenIsNoFileName(t *testing.T) {
 	token := identity.NewSecret().Token()
 	for _, s := range []clitest.Setup{
 		{Env: map[string]string{"ORCH_TOKEN_FILE": token}, Args: []string{"jobs"}},
-		{Args: []string{"join", "n1", "--data-dir", t.TempDir(), "--token-file", token}},
+		{Args: []string{"join", "n1", "--token-file", token}},
 	} {
 		if got := clitest.Call(clitest.ExampleCluster(), s); got.Code != exit.Error || !strings.Contains(got.Err, "expected a file name") ||
 			strings.Contains(got.Err, token) {
