@@ -2,8 +2,12 @@ package compose
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/compose-spec/compose-go/v2/consts"
+	"github.com/compose-spec/compose-go/v2/types"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -79,6 +83,42 @@ func (p part) apart() {
 		p.refuse(p.at(key), "expected the name of one group, such as db: set the same name on each service that must stay apart")
 	default:
 		p.job.Apart = fmt.Sprint(value)
+	}
+	group := p.job.Apart
+	if group == "" {
+		return
+	}
+
+	// A group needs a second member, which may be in a profile that is not enabled.
+	partner := "each service to keep apart from " + p.Name
+	for name, other := range p.AllServices() {
+		switch {
+		case name == p.Name:
+		case fmt.Sprint(other.Extensions[key]) == group:
+			return
+		case name == group:
+			partner = "service " + name
+		}
+	}
+	p.warn(p.at(key), "no other service is in group %.63q, so nothing is kept apart: also set %s: %.63[1]s on %[3]s", group, key, partner)
+}
+
+// warnOfNestedKeys warns of x-orch keys in the mappings of a service that accept any name, where the table of keys does not apply.
+func (m *maker) warnOfNestedKeys(s types.ServiceConfig) {
+	check := func(mapping map[string]string, path ...string) {
+		// Compose-go folds the x- keys of a mapping into one entry, whose value reads "map[x-a:1 x-b:2]".
+		folded := strings.FieldsFunc(mapping[consts.Extensions], func(r rune) bool { return strings.ContainsRune("[: ", r) })
+		for _, name := range append(sorted(mapping), folded...) {
+			if strings.HasPrefix(name, "x-orch-") {
+				at := slices.Concat([]string{"services", s.Name}, path, []string{name})
+				m.warn(at, "has no effect here: set this key directly on the service")
+			}
+		}
+	}
+	check(s.Labels, "labels")
+	check(s.Environment.ToMapping(), "environment")
+	if s.Deploy != nil {
+		check(s.Deploy.Labels, "deploy", "labels")
 	}
 }
 

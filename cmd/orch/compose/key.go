@@ -87,6 +87,9 @@ func lookUp(kind string) (key, bool) {
 			return ignored(kind, "unknown key"), true
 		}
 	}
+	if name == "x-orch" && name != kind {
+		return ignored(kind, "write each setting as a separate key, such as x-orch-copies"), true
+	}
 	if strings.HasPrefix(name, "x-") {
 		return needless(kind, ""), true
 	}

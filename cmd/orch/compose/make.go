@@ -120,6 +120,7 @@ func MakeFor(p *Project, deployed Deployed) Plan {
 	m.findMigratable()
 	taken := map[string]string{}
 	for _, name := range m.order() {
+		m.warnOfNestedKeys(p.Services[name])
 		s := m.service(p.Services[name])
 		if other := taken[s.Job.Name]; other != "" {
 			m.refuse([]string{"services", name}, "this service would have the same job name as %s", other)

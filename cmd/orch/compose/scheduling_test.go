@@ -28,7 +28,7 @@ func TestSchedulingKeys(t *testing.T) {
 
 		`x-orch-autoscale: "max=8,cpu=1"}, side: {image: v1, network_mode: "service:web"`: "side shares the network",
 	} {
-		plan := planOf(t, "services: {web: {image: v1, "+keys+"}}")
+		plan := planOf(t, "services: {standby: {image: v1, profiles: [later], x-orch-apart: db}, web: {image: v1, "+keys+"}}")
 		got := ""
 		for _, s := range plan.Services {
 			got += fmt.Sprintf("%s/%s/%d ", s.Job.Autoscale, s.Job.Apart, s.Job.MaxAttempts)
@@ -36,6 +36,25 @@ func TestSchedulingKeys(t *testing.T) {
 		got += fmt.Sprint(plan.Findings)
 		if !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want it to contain %q", keys, got, want)
+		}
+	}
+}
+
+func TestKeysWithoutEffect(t *testing.T) {
+	for _, tt := range []struct{ db, standby, want string }{
+		{"", "x-orch-apart: db", `group "db", so nothing is kept apart: also set x-orch-apart: db on service db]`},
+		{"x-orch-apart: pg", "x-orch-apart: gp", "also set x-orch-apart: gp on each service to keep apart from standby"},
+		{"x-orch-apart: 1", `x-orch-apart: "1"`, "[]"},
+		{"x-orch-apart: db, profiles: [later]", "x-orch-apart: db", "[]"},
+		{"", "x-orch: {apart: db}", "services.standby.x-orch: ignored: write each setting as a separate key"},
+		{"", "labels: {x-orch-apart: db}", "services.standby.labels.x-orch-apart: has no effect here"},
+		{"", "labels: [x-orch-apart=db]", "services.standby.labels.x-orch-apart: has no effect here"},
+		{"", "environment: {x-orch-apart: db}", "services.standby.environment.x-orch-apart: has no effect here"},
+		{"", "deploy: {labels: {x-orch-apart: db}}", "services.standby.deploy.labels.x-orch-apart: has no effect here"},
+	} {
+		plan := planOf(t, fmt.Sprintf("x-orch: {a: b}\nservices: {db: {image: v1, %s}, standby: {image: v1, %s}}", tt.db, tt.standby))
+		if got := fmt.Sprint(plan.Warnings()); !strings.Contains(got, tt.want) || len(plan.Refused()) > 0 {
+			t.Errorf("%s and %s: got %v, want the warning %q", tt.db, tt.standby, plan.Findings, tt.want)
 		}
 	}
 }
