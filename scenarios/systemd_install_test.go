@@ -157,6 +157,9 @@ func TestInstallAndUninstall(t *testing.T) {
 		f.first.Await(t, "orch ps shop-web --format '{{.State}}'; orch nodes --format '{{.Name}}'",
 			`^running\nrunning\nrunning\nfirst\nsecond\n$`)
 	})
+	steps.run("a second cluster gets a warning", func(t *testing.T) {
+		exitsWith(t, f.laptop, "orch install --dry-run root@third", 0, "forms a separate cluster", "--context first install root@third")
+	})
 	steps.run("a member adds a machine after a break", func(t *testing.T) {
 		// Without a failover delay, a replica would move to the new node during the next step.
 		f.first.Must(t, "orch update shop-web --failover-after 1s")

@@ -83,6 +83,9 @@ have no other context and no local agent.`,
 			if err := c.check(cmd.Context(), named, isNew); err != nil {
 				return c.log.Unchanged(err)
 			}
+			if !isNew && len(named.Addresses) == 0 {
+				c.warnOfSecondCluster(cmd, args)
+			}
 			if dryRun {
 				return c.printPlans()
 			}

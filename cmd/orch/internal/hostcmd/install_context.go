@@ -2,7 +2,9 @@ package hostcmd
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -11,6 +13,24 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
 )
+
+// warnOfSecondCluster warns if the hosts are about to form a cluster beside that of the default context. Other commands use that context,
+// but orch install uses only one that the user has selected.
+func (c *installCommand) warnOfSecondCluster(cmd *cobra.Command, hosts []string) {
+	current, _ := cli.FindTarget(c.env, cmd) // a damaged file has been reported
+	if current.Context == nil {
+		return
+	}
+
+	isSeparate := c.seed.Cluster == ""
+	if agent := c.seed.Agent; agent != nil && len(agent.Others()) == 0 { // the package starts an agent with a cluster of its own
+		isSeparate = !slices.Contains(slices.Collect(maps.Values(current.Context.Nodes)), agent.Self.ID)
+	}
+	if isSeparate {
+		c.log.Warnf("%s forms a separate cluster and does not join context %q. If that is intended, add --new. "+
+			"To join instead: orch --context %[2]s install %s", c.seed.Name, current.Context.Name, strings.Join(hosts, " "))
+	}
+}
 
 // keepContext gives the cluster a context with its machines, and says how to use it. The cluster works without, so a failure is only a
 // warning.
