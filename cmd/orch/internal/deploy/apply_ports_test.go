@@ -149,3 +149,11 @@ func TestDeployPassesADomainOn(t *testing.T) {
 		t.Errorf("%q have the domain, want %q", got, want)
 	}
 }
+
+func TestDeployPrintsItsPorts(t *testing.T) {
+	clitest.Shop(t, portsFile("web=8080"))
+	f := strictCluster(t)
+	f.NodeList[0].Self, f.NodeList[0].Address = true, "192.0.2.1:7071"
+	f.ServiceList = []api.NamedService{{Job: "shop-web", Ingress: []api.Port{{Published: 8080}}, Tasks: []api.ServiceTask{{Ready: true}}}}
+	runDeploy(t, f).Want(t, exit.Done, "shop-web is published at http://192.0.2.1:8080")
+}
