@@ -156,6 +156,7 @@ func (t *table) each(add func([]string, api.Resources) error) error {
 		if n > 0 && isTotal(cmp.Or(t.name(row), row[0])) && len(bytes.Trim(t.text[t.rows.InputOffset():], " \r\n\t,;")) == 0 {
 			return nil
 		}
+		t.useDecimalPoints(row)
 		amounts, err := t.amounts(row)
 		if err == nil {
 			err = add(row, amounts)
@@ -163,6 +164,16 @@ func (t *table) each(add func([]string, api.Resources) error) error {
 		if err != nil {
 			line, _ := t.rows.FieldPos(0)
 			return fmt.Errorf("line %d: %w", line, err)
+		}
+	}
+}
+
+// useDecimalPoints replaces the decimal commas in a row. Spreadsheets separate cells with semicolons where the comma is the decimal sign.
+// In other files, a comma may group thousands.
+func (t *table) useDecimalPoints(row []string) {
+	for i, cell := range row {
+		if t.rows.Comma == ';' && i != t.title && !strings.Contains(cell, ".") {
+			row[i] = strings.Replace(cell, ",", ".", 1)
 		}
 	}
 }

@@ -62,6 +62,8 @@ func TestRead(t *testing.T) {
 		"name,cpu_milli,memory_mib\na,1.5E+03,2048\n,,\nTotal,1500,2048\n,,\n",
 		"name;cpus;memory\ra;1.5;2GiB\r",
 		" \nname;cpus;memory\n \t\n;;\na;1.5;2GiB\n\u00a0 ",
+		"name;cpus;memory\na;1,5;2,0GiB\n",
+		"name;cpu_milli;memory_mib\na;1,5E+03;2048,00\n",
 		"Memory\tCPUs\tName\n2GiB\t1.5\ta\n",
 	} {
 		got, _, err := trace.ReadNodes(strings.NewReader(text))
@@ -75,6 +77,8 @@ func TestRead(t *testing.T) {
 		"name,cores\na,1\n":          "required columns are missing (found name, cores)",
 		"cpus,memory\n1,1GiB\nx,1\n": "line 3: ",
 		"cpus,memory\r \rx,1\r":      "line 3: ",
+		"cpus\tmemory\n1\t1,024MiB":  "line 2: ",
+		"cpus;memory_mib\n1;4,000":   "line 2: ",
 		"cpus,memory\n0,1GiB\n":      "line 2: a node needs cpus and memory",
 	} {
 		if _, _, err := trace.ReadNodes(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
