@@ -138,7 +138,7 @@ vuln: ## check the code that orch calls for known vulnerabilities (queries vuln.
 	$(TOOL) govulncheck -format json ./... > .cache/vuln.part && mv .cache/vuln.part .cache/vuln.json
 	@go run ./.ci/vuln .github/SECURITY.md < .cache/vuln.json
 
-demo: build ## run a job on five local nodes, kill a node, and show the recovery (KEEP=1 keeps the cluster running)
+demo: build ## run a job on five local nodes, unplug one (without root: freeze it), and show the repair (KEEP=1 keeps the cluster)
 	@KEEP=$(KEEP) scenarios/demo.sh
 
 demo-stop: ## stop the cluster left by make demo KEEP=1

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Shows in a few seconds what orch does: a cluster of five nodes on this machine, a job, a power cut,
-# and the repair, with the timing of real nodes. With KEEP=1 the cluster stays up.
+# and the repair, with the timing of real nodes. The power cut needs root: for other users, the node is frozen.
+# With KEEP=1 the cluster stays up.
 set -eu
 PATH=$PWD/bin:$PATH
 
@@ -21,8 +22,14 @@ began=$(date +%s)
 ORCH_API=$(orch lab ls -o csv | awk -F, '$2 == "up" { print $3 }' | paste -sd, -)
 while orch ps web --format '{{.NodeName}}' | grep -qx "$most"; do sleep 0.1; done
 show orch wait web
-printf 'Repaired after about %d s, with the timing of real nodes (profile lan).\n' $(($(date +%s) - began))
+took=$(($(date +%s) - began))
 show orch ps web
+if orch lab ls -o csv | grep -q "^$most,frozen,"; then
+	printf '\nRepaired after about %d s. The node was only frozen, because a power cut needs Linux, root and iptables.\n' "$took"
+	printf 'That takes longer: the kernel still answers for a frozen node, so the others wait for the gossip timeout.\n'
+else
+	printf '\nRepaired after about %d s, with the timing of real nodes (profile lan).\n' "$took"
+fi
 if [ "${KEEP:-0}" != 0 ]; then
 	printf '\nThe cluster stays up. In your shell: export ORCH_API=%s PATH=%s:$PATH\n' "$ORCH_API" "$PWD/bin"
 	printf 'Try: orch explain web.0; orch logs -f web; orch lab heal. make demo-stop ends it.\n'
