@@ -20,9 +20,11 @@ import (
 func (s *Server) authenticate(r *http.Request) (who caller, err error) {
 	who = s.callerOf(r)
 	if who.Role == "" && r.URL.Path != pathHealth {
-		return who, api.Errorf(api.Unauthorized,
-			"the API token is missing, invalid, removed or expired").
-			WithHint("send the header Authorization: Bearer TOKEN; to print the token, run on a node: orch token --api")
+		hint := "send the header Authorization: Bearer TOKEN; to print the token, run on a node: orch token --api"
+		if s.shouldUseTLS(r) {
+			hint = "use https:// with the same address, because plain HTTP exposes the token. Then " + hint
+		}
+		return who, api.Errorf(api.Unauthorized, "the API token is missing, invalid, removed or expired").WithHint("%s", hint)
 	}
 	if !who.known && !overUnix(r) && !s.servedHost(r.Host) {
 		return who, api.Errorf(api.WrongHost, "host %.80q is not allowed by this API", r.Host).

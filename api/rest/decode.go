@@ -251,6 +251,10 @@ func unquote(raw json.RawMessage) string {
 // suggestField returns a "did you mean" suggestion for an unknown key of the struct t, or "". It considers the names of t's fields, and
 // then those of nested structs.
 func suggestField(t reflect.Type, key string) string {
+	if t == reflect.TypeFor[api.Autoscale]() && strings.HasPrefix(key, "min") {
+		return "; the job's replicas field is the minimum"
+	}
+
 	best, bestDistance := closestName(key, jsonNames(t))
 	for _, outer := range reflect.VisibleFields(t) {
 		if outer.Type.Kind() != reflect.Struct || outer.Anonymous {

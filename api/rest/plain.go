@@ -17,13 +17,18 @@ const plainWarning = "the token was sent over plain HTTP and can be intercepted:
 // warnEvery is the minimum interval between log warnings about plain HTTP.
 const warnEvery = time.Hour
 
-// warnPlain warns the client if the token in r could have been intercepted, and logs a rate-limited warning. It relies on X-Forwarded-Proto
-// to detect a proxy that terminates TLS.
-func (s *Server) warnPlain(w http.ResponseWriter, r *http.Request, who caller) {
+// shouldUseTLS reports whether r came from another host over plain HTTP, although the server supports HTTPS. It relies on
+// X-Forwarded-Proto to detect a proxy that terminates TLS.
+func (s *Server) shouldUseTLS(r *http.Request) bool {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	remote := err == nil && !from.Addr().Unmap().IsLoopback()
 	encrypted := r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https"
-	if !s.cfg.TLS || !who.known || !remote || encrypted {
+	return s.cfg.TLS && remote && !encrypted
+}
+
+// warnPlain warns the client if the token in r could have been intercepted, and logs a rate-limited warning.
+func (s *Server) warnPlain(w http.ResponseWriter, r *http.Request, who caller) {
+	if !who.known || !s.shouldUseTLS(r) {
 		return
 	}
 	w.Header().Set(headerPlain, plainWarning)

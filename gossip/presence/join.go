@@ -94,7 +94,8 @@ func (m *Membership) joinAny(ctx context.Context, addrs []string, known map[neti
 			m.joinedAt.Store(new(open[i]))
 		}
 	}
-	for _, e := range errs {
+	for i, e := range errs {
+		e = withPortHint(addrs[i], e)
 		switch {
 		case e == nil:
 		case err == nil:
@@ -104,6 +105,16 @@ func (m *Membership) joinAny(ctx context.Context, addrs []string, known map[neti
 		}
 	}
 	return joined, err
+}
+
+// withPortHint adds advice to the error of a join if addr has one of a node's other default ports.
+func withPortHint(addr string, err error) error {
+	_, port, _ := net.SplitHostPort(addr)
+	use := map[string]string{"7070": "API", "7072": "peer"}[port]
+	if use == "" || !errors.Is(err, ErrUnreachable) {
+		return err
+	}
+	return fmt.Errorf("%w (%s is the default %s port; omit it to use the gossip port, %d)", err, port, use, DefaultGossipPort)
 }
 
 // findListening returns an IP address of addr that accepts connections, except for those in known.

@@ -204,6 +204,20 @@ func TestJoinSaysWhy(t *testing.T) {
 	}
 }
 
+func TestJoinAtAnotherDefaultPort(t *testing.T) {
+	t.Parallel()
+	cfg := memberConfig("ports")
+	cfg.Dial = func(context.Context, string, string) (net.Conn, error) { return nil, errors.ErrUnsupported }
+	m := startMember(t, cfg)
+	for port, want := range map[string]bool{"7070": true, "7071": false, "7072": true, "7081": false} {
+		err := m.Join(t.Context(), []string{"127.0.0.1:" + port})
+		got := strings.Contains(fmt.Sprint(err), "omit it to use the gossip port")
+		if got != want || !errors.Is(err, errors.ErrUnsupported) {
+			t.Errorf("port %s: got %v, want the advice to omit the port: %v", port, err, want)
+		}
+	}
+}
+
 func TestBookBringsTheClusterBack(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -37,11 +37,9 @@ func (m *Membership) redialLoop(ctx context.Context) {
 		}
 		m.bookMu.Unlock()
 		missing := m.addressesToDial(living, known)
-		m.mu.Lock()
-		if m.leaving {
+		if m.isLeaving() {
 			missing = nil
 		}
-		m.mu.Unlock()
 		plan.cap = m.redialCap(missing)
 		try, next := plan.due(missing, time.Now(), rand.Float64())
 		joined, err := m.joinAny(ctx, try, known)
@@ -52,7 +50,7 @@ func (m *Membership) redialLoop(ctx context.Context) {
 			m.sawOtherSecret.Store(errors.Is(err, ErrWrongToken))
 		}
 		alone := err != nil && !errors.Is(err, errOnlyMembers) && len(m.livingOthers()) == 0
-		if alone && time.Since(logged) >= time.Minute && ctx.Err() == nil {
+		if alone && time.Since(logged) >= time.Minute && ctx.Err() == nil && !m.isLeaving() {
 			logged = time.Now()
 			m.log.WithError(err).WithField("known", len(missing)).
 				Warn("cannot reach any known node; retrying. " +
@@ -65,6 +63,13 @@ func (m *Membership) redialLoop(ctx context.Context) {
 			timer.Reset(max(time.Until(next), 10*time.Millisecond))
 		}
 	}
+}
+
+// isLeaving reports whether Leave has been called. Serf refuses all joins from then on.
+func (m *Membership) isLeaving() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.leaving
 }
 
 // redialCap returns the longest wait between two dials of the missing addresses. It is short if one of them may not be able to call this

@@ -14,6 +14,7 @@ import (
 func TestHintsForHabitsOfDocker(t *testing.T) {
 	for line, want := range map[string]string{
 		"system prune -af":   "nodes automatically remove exited containers",
+		"init":               "run: orch start",
 		"system":             "to list the nodes, run: orch nodes",
 		"volume prune":       "orch volume rm VOLUME",
 		"container ls -a":    "to list them, run: orch ps",

@@ -56,6 +56,7 @@ var DockerCommandHints = map[string]string{
 	"image tag":          hintEngine,
 	"import":             hintEngine,
 	"info":               hintInfo,
+	"init":               "to create a cluster on this host, run: orch start; on other hosts: orch install USER@HOST",
 	"kill":               "to kill the tasks and keep the job, run: orch stop -t 0 JOB",
 	"load":               hintEngine,
 	"manifest":           hintEngine,
