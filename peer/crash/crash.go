@@ -78,6 +78,15 @@ func (w *Watcher) notePrevious() error {
 	if len(boot) == 0 || !bytes.Equal(boot, bootID()) { // the whole machine went down
 		return os.Remove(running)
 	}
+
+	marker := w.stopMarker()
+	if _, err := os.Lstat(marker); err == nil {
+		if err := os.Remove(running); err != nil {
+			return err // the next agent needs the marker too
+		}
+		return os.Remove(marker)
+	}
+
 	now := time.Now()
 	return errors.Join(os.Chtimes(running, now, now), os.Rename(running, w.path(killedFile)))
 }
@@ -126,9 +135,24 @@ func (w *Watcher) CountKill() error {
 
 // IgnoreKill undoes CountKill.
 func (w *Watcher) IgnoreKill() {
-	if w != nil {
-		_ = os.Remove(w.path(runningFile)) // if it stays, there is one alert too many
+	if w == nil {
+		return
 	}
+
+	err := os.Remove(w.path(runningFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		_ = os.Mkdir(w.stopMarker(), 0o700) // without it, there is one alert too many
+	}
+}
+
+// stopMarker returns the path of an empty directory that cancels the current runningFile, or "" if there is no such file. The marker is
+// in memory, so an agent can record an orderly stop while its disk is read-only. Its name fits no later runningFile.
+func (w *Watcher) stopMarker() string {
+	info, err := os.Stat(w.path(runningFile))
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("/dev/shm/orch-stopped-%d", info.ModTime().UnixNano())
 }
 
 // Close says that the agent ends in order. It must not be deferred, since a panic runs deferred calls before it writes its trace.

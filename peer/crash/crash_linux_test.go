@@ -38,6 +38,16 @@ var ends = map[string]func(*Watcher){
 			panic(err)
 		}
 	},
+	"close without write access": func(w *Watcher) {
+		err := errors.Join(os.Chmod(folder, 0o555), os.Chmod(".", 0o755))
+		if os.Getuid() == 0 { // root ignores the mode
+			err = errors.Join(err, syscall.Setuid(65534))
+		}
+		if err != nil {
+			os.Exit(1)
+		}
+		w.Close()
+	},
 	"kill while stopping": func(w *Watcher) {
 		w.IgnoreKill()
 		kill(w)
@@ -130,5 +140,26 @@ func TestEndsThatAreNoCrash(t *testing.T) {
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("got the files %v, %v; want none", left, err)
+	}
+}
+
+func TestStopOnReadOnlyDiskIsNoCrash(t *testing.T) {
+	dir := t.TempDir()
+	w := &Watcher{filepath.Join(dir, folder)}
+	runAgent(t, dir, "close without write access")
+	testkit.Must(t, os.Chmod(w.dir, 0o700))
+	marker := w.stopMarker()
+
+	runAgent(t, dir, "kill")
+	if got, ok := Latest(dir); ok {
+		t.Errorf("got the crash %v, want none", got)
+	}
+	if _, err := os.Stat(marker); marker == "" || err == nil {
+		t.Errorf("got the marker %q, %v; want one that was removed", marker, err)
+	}
+
+	runAgent(t, dir, "close")
+	if _, ok := Latest(dir); !ok {
+		t.Error("got no crash, want the later kill to count")
 	}
 }
