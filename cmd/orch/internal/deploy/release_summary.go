@@ -43,6 +43,7 @@ type Caveat string
 const (
 	CaveatStopped  Caveat = "stopped"
 	CaveatPending  Caveat = "pending"
+	CaveatFailed   Caveat = "failed"
 	CaveatCanaries Caveat = "canaries only"
 )
 
@@ -66,7 +67,7 @@ func (rl *releaseLog) summarize(ctx context.Context, c console.Client) {
 	}
 
 	filesOverwritten := len(rl.plan.updatedBySecret) > 0
-	goodReleaseStillRuns := unaffectedRelease(rl.history, jobs) != nil
+	goodReleaseStillRuns := err == nil && unaffectedRelease(rl.history, jobs) != nil
 	summary := Summary{
 		Project:          rl.plan.Project,
 		Newest:           rl.history[0],
@@ -147,6 +148,8 @@ func caveatOf(name string, jobs []api.Job) Caveat {
 		return CaveatStopped
 	case job.Status != nil && job.Status.State == api.JobPending:
 		return CaveatPending
+	case job.Status != nil && job.Status.State == api.JobFailed && job.Type != api.BatchJob:
+		return CaveatFailed
 	case isPausedAtCanary(job):
 		return CaveatCanaries
 	default:
