@@ -240,10 +240,19 @@ func checkDockerResponds(w *world.World, source api.NodeID) error {
 	if _, down := w.Node(source).DriverDownSince("docker"); !down {
 		return nil
 	}
+	if w.Node(source).Fault.IsOfDisk() {
+		return failedDiskError(w, api.NotMovable, source)
+	}
 
 	name := w.NameOf(source)
 	return api.Errorf(api.NotMovable, "Docker on %s is not responding, and the task may still be writing to its data there", name).
 		WithHint("on %s, run: systemctl restart docker; no data is lost. If that fails, power off %s and run: orch status", name, name)
+}
+
+// failedDiskError explains a move that fails because of a node's disk. Docker hangs or fails with the disk, but is not the cause.
+func failedDiskError(w *world.World, code api.Code, node api.NodeID) error {
+	return api.Errorf(code, "the disk of %s has failed, so the data cannot be transferred", w.NameOf(node)).
+		WithHint("for details, run: orch status")
 }
 
 // A transfer describes the volumes of one source of a migration, as the source and the target report them.
@@ -259,6 +268,9 @@ type transfer struct {
 // the source which volumes it has lost.
 func (mv *move) inspectTransfer(ctx context.Context, w *world.World, source volumes.Source) (transfer, error) {
 	conflicts, err := mv.checkReceiver(ctx, mv.target.ID, source.Volumes)
+	if err != nil && mv.state.View().Node(mv.target.ID).Fault.IsOfDisk() { // w may predate the self-test
+		return transfer{}, failedDiskError(w, api.CodeOf(err), mv.target.ID)
+	}
 	if err != nil {
 		return transfer{}, err
 	}

@@ -124,6 +124,7 @@ func inMinority(in Input) bool {
 func brokenLinks(in Input) linkGraph {
 	w := in.World
 	links := linkGraph{}
+	reported := linkGraph{} // only from the reporting end
 	for id, report := range in.Reports {
 		if !isLiveMember(w, id) {
 			continue
@@ -138,6 +139,20 @@ func brokenLinks(in Input) linkGraph {
 			}
 			links.add(id, link.To, since)
 			links.add(link.To, id, since)
+			reported.add(id, link.To, since)
+		}
+	}
+
+	// The links of a firewalled node are reported one by one, and the first does not show which end is at fault. A lone link therefore
+	// waits for a second report, unless no third node could provide one.
+	alive, _ := w.MembersAlive()
+	for id, peers := range reported {
+		for peer, since := range peers {
+			isLone := len(links[id]) == 1 && len(links[peer]) == 1 && len(reported[peer]) == 0
+			if isLone && alive > 2 && w.Now.Sub(since) < 2*cutOffAfter {
+				delete(links, id)
+				delete(links, peer)
+			}
 		}
 	}
 	return links

@@ -37,7 +37,10 @@ func (f Fault) Subject() string {
 }
 
 // IsOutsideEngine reports whether there is a fault for which messages must not blame the engine.
-func (f Fault) IsOutsideEngine() bool { return f != "" && f != EngineStopped }
+func (f Fault) IsOutsideEngine() bool { return f.IsOfDisk() || f == NetworkLost }
+
+// IsOfDisk reports whether the disk hangs or rejects writes.
+func (f Fault) IsOfDisk() bool { return f == DiskHangs || f == DiskRejects }
 
 // AllowsStop reports whether a node with the fault can be expected to stop its containers.
 func (f Fault) AllowsStop() bool { return f == DiskRejects || f == NetworkLost }

@@ -79,6 +79,9 @@ func whyNoDriver(node *Node, job *record.Job) *reason.Reason {
 	if !node.Alive || node.HasDriver(driver) {
 		return nil
 	}
+	if node.HasFaultFor(job) && node.Fault.IsOutsideEngine() {
+		return reason.New(reason.FailedSelfTest, node.Fault.Subject())
+	}
 	if _, lost := node.LostDrivers[driver]; lost {
 		return reason.New(reason.DriverUnavailable, driver)
 	}
