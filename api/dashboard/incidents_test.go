@@ -317,9 +317,6 @@ func TestForecast(t *testing.T) {
 		o := newOutage()
 		shows(t, o, "?node=n2", "If this node fails", "1 task would stay down, 2 tasks would move.", ">db.0<", "&lt;script", ">web.1<")
 
-		o.job.FailoverAfter = api.Duration(time.Minute)
-		shows(t, o, "?node=n2", "after a failover delay of 1m")
-
 		o.forecasts = 0
 		p := dashboard.New(o, unchanged)
 		for range 12 {

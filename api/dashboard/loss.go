@@ -3,7 +3,6 @@ package dashboard
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -89,21 +88,6 @@ func fateRows(tasks []api.TaskFate) (rows []fateRow) {
 	return rows
 }
 
-// addFailoverDelays adds to the reason of each task that would move how long it would wait first.
-func (p *Page) addFailoverDelays(ctx context.Context, tasks []api.TaskFate) {
-	jobs, _ := p.service.Jobs(ctx) // the forecast is still right without the delays
-	delays := map[string]api.Duration{}
-	for _, job := range jobs {
-		delays[job.Name] = job.FailoverAfter
-	}
-
-	for i, t := range tasks {
-		if delay := delays[t.Job]; delay > 0 && t.Fate == api.FateMoves {
-			tasks[i].Reason = fmt.Sprintf("after a failover delay of %s: %s", delay, t.Reason)
-		}
-	}
-}
-
 // forecasts caches the forecast of each node.
 type forecasts struct {
 	mu sync.Mutex // guards the map
@@ -154,7 +138,6 @@ func (p *Page) beginForecast(ctx context.Context, node api.NodeID) *cachedForeca
 		defer cancel()
 
 		loss, err := optional.Call(lossSource, lossForecaster.NodeLoss)(p.service, ctx, string(node))
-		p.addFailoverDelays(ctx, loss.Tasks)
 		f := &forecast{Rows: fateRows(loss.Tasks), Overfilled: loss.Overfilled, At: next.began}
 		if err != nil {
 			f.Unknown = period(err.Error())

@@ -129,6 +129,12 @@ func (f *forecast) planFailover(t *displacedTask, holders *world.Holders) []api.
 
 	dataSlot := cmp.Or(holders.SidecarWithData, t.Key) // the task may follow the data of another task
 	volumeNames := f.volumesWithData(dataSlot)
+	for _, name := range volumeNames {
+		if quorum := f.PrimaryOf(name).Quorum; quorum != nil {
+			t.leaseTime = max(t.leaseTime, quorum.LeaseTime)
+		}
+	}
+
 	targets := f.commonFailoverTargets(volumeNames, dataSlot)
 	if len(targets) == 0 {
 		t.setOutcome(api.FateDown, api.LackCopy, reason.New(reason.LossNoCopy, holders.Why))

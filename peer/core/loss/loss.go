@@ -63,6 +63,8 @@ type displacedTask struct {
 	failsOver  bool    // the candidates have only copies of the task's data
 	group      string  // shared by tasks that must run on the same node; "" for an independent task
 
+	leaseTime api.Duration // the longest among the volumes that fail over; another job that mounts them may have set it
+
 	fate  api.Fate // "" while the outcome is undecided
 	lacks api.Lack
 	why   *reason.Reason

@@ -164,3 +164,35 @@ func BenchmarkRisky(b *testing.B) {
 		loss.Risky(w)
 	}
 }
+
+func TestReasonNamesDelayAndMissingNetwork(t *testing.T) {
+	const plain = "another node has capacity"
+	const delayed = "after a failover delay of 1m0s: " + plain
+	const offNetwork = plain + "; the task may start on node n1, which has no task network for service names, domains and ingress ports"
+
+	first := []int{0}
+	container := job{name: "a", cores: 1, on: first, change: func(j *api.Job) { j.Driver, j.Image = "docker", "app" }}
+	patient := job{name: "b", cores: 1, on: first, change: func(j *api.Job) { j.FailoverAfter = api.Duration(time.Minute) }}
+	sidecar := job{name: "a", on: first, change: func(j *api.Job) { j.NetworkMode = "job:b" }}
+	full := job{name: "full", cores: 4, on: []int{2}}
+	for name, tt := range map[string]struct {
+		jobs []job
+		want string
+	}{
+		"a failover delay":                {[]job{patient}, delayed},
+		"a sidecar waits for its owner":   {[]job{sidecar, patient}, delayed},
+		"a node with a network is free":   {[]job{container}, plain},
+		"the node with a network is full": {[]job{container, full}, offNetwork},
+		"a process needs no network":      {[]job{{name: "a", on: first}, full}, plain},
+	} {
+		w := worldOf(t, 3, tt.jobs...)
+		w.Nodes["n1"].Record.NoTaskNetwork = "rootless Docker"
+		for _, n := range w.Nodes {
+			n.Drivers = append(n.Drivers, "docker")
+		}
+
+		if got := loss.Of(w, "n0", nil).Tasks[0].Reason; got != tt.want {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}

@@ -17,7 +17,44 @@ func (f *forecast) decideByCapacity() {
 	contest := f.competitionAmong(undecided)
 	for _, displaced := range undecided {
 		f.decide(displaced, contest)
+		if displaced.fate == api.FateDown {
+			continue
+		}
+
+		if n := displaced.fallbackWithoutNetwork(contest); n != nil {
+			displaced.why = reason.New(reason.LossNoNetwork, displaced.why, f.NameOf(n.ID))
+		}
+		if delay := f.delayOf(displaced); delay > 0 {
+			displaced.why = reason.New(reason.LossDelayed, delay, displaced.why)
+		}
 	}
+}
+
+// delayOf returns how long the lost node must be unreachable before the task starts elsewhere.
+func (f *forecast) delayOf(t *displacedTask) api.Duration {
+	delay := max(t.job.Spec.FailoverAfter, t.leaseTime)
+	if owner := f.networkOwnerOf(t); owner != nil {
+		delay = max(delay, owner.job.Spec.FailoverAfter, owner.leaseTime)
+	}
+	return delay
+}
+
+// fallbackWithoutNetwork returns a node without a task network on which the task may start, or nil. An auction chooses such a node
+// only if no other has capacity, whereas a failover follows the data.
+func (s *displacedTask) fallbackWithoutNetwork(contest competition) *node {
+	lacksNetwork := func(n *node) bool { return n.LacksNetworkFor(&s.job.Spec) }
+	fallbacks := filter(s.candidates, lacksNetwork)
+	if len(fallbacks) == 0 {
+		return nil
+	}
+
+	networked := *s
+	networked.candidates = slices.DeleteFunc(slices.Clone(s.candidates), lacksNetwork)
+	rivals := filter(contest.rivals, func(other *displacedTask) bool { return other != s })
+	if !s.failsOver && networked.surelyFits(rivals, noTask) {
+		return nil
+	}
+	return fallbacks[0]
 }
 
 // A competition lists the displaced tasks that compete for the remaining capacity.

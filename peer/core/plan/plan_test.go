@@ -201,9 +201,9 @@ func TestPlan(t *testing.T) {
 			w.Memory[w.job.Slot(0)] = vacant(world.Vacancy{RetryAt: w.Now})
 		}, nil},
 		{"the task was stopped, and is wanted again",
-			func(w *planWorld) { w.slot(0).State = api.Stopped }, []string{"place web[0]: the task was stopped"}},
+			func(w *planWorld) { w.slot(0).State = api.Stopped }, []string{"place web[0]: the previous instance was stopped"}},
 		{"the task is stopping, and is wanted again", func(w *planWorld) { w.slot(0).State = api.Stopping },
-			[]string{"place web[0]: the task was stopping"}},
+			[]string{"place web[0]: the previous instance was stopping"}},
 		{"not running after twice the start timeout", func(w *planWorld) {
 			w.slot(0).State = api.Pulling
 			w.changed[w.job.Slot(0)] = w.Now.Add(-2*time.Duration(w.job.Spec.StartTimeout) - 1)
@@ -265,7 +265,7 @@ func TestPlan(t *testing.T) {
 			w.node(0, func(n *world.Node) { n.UnknownUntil = w.Now.Add(time.Second) })
 		}, nil},
 		{"a batch task was stopping when its owner died", func(w *planWorld) { batch(w); w.slot(0).State = api.Stopping; w.die(0) },
-			[]string{"place web[0]: the task was stopping"}},
+			[]string{"place web[0]: the previous instance was stopping"}},
 
 		{"update", func(w *planWorld) { w.job.Hash = "new" }, []string{"move web[0]: the job has changed"}},
 		{"update: two at a time", func(w *planWorld) {

@@ -14,7 +14,7 @@ const RanAllAlong Code = "the original task kept running, so its replacement on 
 const (
 	AwardDeclined     Code = "the last assignment was declined: %s"
 	AttemptFailed     Code = "attempt @%d failed: %s"
-	TaskWas           Code = "the task was %s"
+	TaskWas           Code = "the previous instance was %s"
 	OwnerLeft         Code = "%s left"
 	OwnerLate         Code = "%s did not start the task in time"
 	OwnerFailed       Code = "%s failed"
@@ -191,6 +191,8 @@ const (
 	LossPreempts    Code = "lower-priority tasks are preempted if needed"
 	LossFailsOver   Code = "%s; the task fails over to the latest copy of its data"
 	LossLeavesData  Code = "%s; the task starts without its data in %s"
+	LossDelayed     Code = "after a failover delay of %s: %s"
+	LossNoNetwork   Code = "%s; the task may start on node %s, which has no task network for service names, domains and ingress ports"
 	LossLikelyRuns  Code = "%s is likely to be available, unless other tasks claim it first"
 	LossLikelyWaits Code = "other tasks are likely to claim the required capacity: %s"
 	LossPreempted   Code = "likely to be preempted on node %s by task %s"

@@ -48,7 +48,7 @@ const (
 	AwaitsMonitorPeriod Code = "new: must keep running for %s to count as ready"
 	HasNoNetwork        Code = "has no network: %s"
 	NoQuorum            Code = "waits until it reaches enough other machines: " +
-		"its volumes may fail over to another node while %s is disconnected"
+		"they must confirm that %s is the only writer of the task's volumes"
 	Migrating            Code = api.CopiesData + "%s"
 	HasMoved             Code = "its data was moved to %s"
 	PresumedRunning      Code = "still runs as far as is known: %s"

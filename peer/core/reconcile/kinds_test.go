@@ -35,7 +35,7 @@ func TestATaskWaitsForItsQuorum(t *testing.T) {
 	}
 	runLocal(t, []localTest{
 		{"the record does not say so", leaseless, []string{"report web.0@2 accepted: waits until it reaches enough other machines: " +
-			"its volumes may fail over to another node while n1 is disconnected"}},
+			"they must confirm that n1 is the only writer of the task's volumes"}},
 		{"it says so in other words", func(w *localWorld) {
 			leaseless(w)
 			w.Slots[w.job.Slot(0)].SetReason(reason.Stored("has no lease", reason.KindAwaitsQuorum))

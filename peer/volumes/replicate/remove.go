@@ -144,7 +144,6 @@ func (rep *Replicator) notifyHistoryEnds(name string, parent *paths.Parent) {
 	earlierCount := len(times) - 1
 	oldest := times[0]
 	rep.notify(name, api.EventVolumeHistory,
-		"this copy is becoming the primary, so its %d earlier snapshots since %s will be deleted; "+
-			"other copies keep their snapshots",
+		"this copy is becoming the primary, so its %d earlier snapshots since %s will be deleted",
 		earlierCount, oldest.Format(time.RFC3339))
 }
