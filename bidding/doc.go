@@ -15,6 +15,20 @@
 // libp2p streams and decides nothing. The records in awards and answers are entries of the replicated table. Here
 // they are opaque bytes; package peer reads and merges them.
 //
+// # Reading order
+//
+// The package's example runs a whole auction without a network. Start there, and then read:
+//
+//  1. messages.go, for the four messages: [Call], [Bid], [Award] and [Answer].
+//  2. [MakeBid] in bidder.go, where a node refuses or scores the tasks that fit.
+//  3. fitness.go, for the terms of a score.
+//  4. rank.go, for the [Standing] that is compared before the scores.
+//  5. Auction.advance in award.go, which is the algorithm: close the bidding, award, ask more nodes, and finally preempt.
+//  6. [DecideAward] in accept.go, where the winner checks again.
+//
+// A node's reasons to refuse a call are in Bidder.whyIneligible and [Ledger.CheckFit]. The reasons that depend on the cluster
+// state, such as constraints and drains, come from peer/core/bidder_refusals.go.
+//
 // # A node never exceeds its capacity
 //
 // Each node keeps a [Ledger] of the resources that its tasks reserve. It checks the ledger twice: when it bids, and again when it is
