@@ -3,11 +3,14 @@ package scenarios_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
@@ -50,6 +53,19 @@ func cloneInAnotherHome(t *testing.T, places ...lab.Place) {
 	must(t, original.Service().Ready(ctx))
 	// A clone at the original's address may have started the task before it knew, and then has to stop it.
 	eventually(ctx, t, "only the original runs the task", time.Minute, func(context.Context) error { return unmoved(t, l, job, before) })
+
+	// Serf cannot probe the clone, and gives it up within seconds.
+	wantAlarm := func(want bool) error {
+		node, err := server.Service().Node(ctx, string(original.ID()))
+		if got := slices.ContainsFunc(node.Alarms, func(a api.Alarm) bool { return a.Code == api.AlarmClone }); got != want {
+			return errors.Join(fmt.Errorf("the server reports a clone: got %t, want %t", got, want), err)
+		}
+		return err
+	}
+	eventually(ctx, t, "the server reports the clone", time.Minute, func(context.Context) error { return wantAlarm(true) })
+	must(t, lab.Throughout(ctx, 20*time.Second, func() error { return wantAlarm(true) }))
+	must(t, l.Terminate(ctx, clone))
+	eventually(ctx, t, "the alarm clears", time.Minute, func(context.Context) error { return wantAlarm(false) })
 }
 
 // TestNATServerWaitsForACall follows the advice that a server gets when it tries to join a cluster at home.

@@ -67,8 +67,10 @@ func (m *Membership) refuseIfExcluded(_ network.Network, c network.Conn) {
 func (m *Membership) living(keep func(members.Member) bool) (out []members.Member) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, mem := range m.members {
-		if mem.Status == members.Alive && keep(mem) {
+	for name, mem := range m.members {
+		heard, ok := m.clonesHeard.Load(name)
+		announced := ok && mem.Standing == members.Clone && time.Since(heard.(time.Time)) < cloneTimeout
+		if (mem.Status == members.Alive || announced) && keep(mem) {
 			out = append(out, mem)
 		}
 	}
@@ -78,11 +80,31 @@ func (m *Membership) living(keep func(members.Member) bool) (out []members.Membe
 	return out
 }
 
-// Clones returns the living boots that are known to be clones, without this one.
+// Clones returns the running boots that are known to be clones, without this one.
 func (m *Membership) Clones() []members.Member {
-	return m.living(func(mem members.Member) bool {
+	clones := m.living(func(mem members.Member) bool {
 		return (mem.Standing == members.Clone || mem.Standing == members.Rival) && !m.isThisBoot(mem)
 	})
+	return slices.CompactFunc(clones, func(a, b members.Member) bool { return a.ID == b.ID && a.GossipAddr() == b.GossipAddr() })
+}
+
+// Serf cannot probe a clone behind NAT, because a clone has no libp2p connections, and so declares it failed. Clones therefore announce
+// themselves. They use a query, which Serf spreads like an event but does not replay to nodes that join later.
+const (
+	cloneQuery    = "clone"
+	cloneInterval = 2 * time.Second
+	cloneTimeout  = 12 * time.Second // how long a clone counts as running after an announcement
+)
+
+// announceIfClone tells all members that this boot is still running, if it is a clone. It returns when to repeat that, or nil.
+func (m *Membership) announceIfClone() <-chan time.Time {
+	if !m.IsClone() {
+		return nil
+	}
+	if _, err := m.serf.Query(cloneQuery, nil, nil); err != nil {
+		m.log.WithError(err).Debug("failed to announce that this agent is a clone")
+	}
+	return time.After(cloneInterval)
 }
 
 func (m *Membership) isThisBoot(mem members.Member) bool {

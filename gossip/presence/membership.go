@@ -74,6 +74,7 @@ type Membership struct {
 	silences       members.Silences
 	nudgedAll      atomic.Pointer[time.Time] // see nudgeAll
 	restarts       sync.Map                  // of *restartWatch, by node ID
+	clonesHeard    sync.Map                  // of time.Time, by Serf name: the last announcement of each clone
 	closeCtx       context.Context           // ends with Close
 	closeCancel    context.CancelFunc
 	sawOtherSecret atomic.Bool // the latest redial met a node with another cluster secret

@@ -79,6 +79,8 @@ func (m *Membership) drainEvents(events <-chan serf.Event) {
 		case event := <-events:
 			if e, ok := event.(serf.MemberEvent); ok && e.Type == serf.EventMemberUpdate && len(m.serfUpdated) < cap(m.serfUpdated) {
 				m.serfUpdated <- e.Members // nobody else sends
+			} else if query, ok := event.(*serf.Query); ok && query.Name == cloneQuery {
+				m.clonesHeard.Store(query.SourceNode(), time.Now())
 			} else {
 				wakeUp(m.serfChanged)
 			}

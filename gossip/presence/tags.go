@@ -133,10 +133,12 @@ func (m *Membership) publishTags(ctx context.Context) {
 	defer repeat.Stop()
 	for {
 		again := false
+		announceAgain := m.announceIfClone() // in this goroutine, because a query reads what SetTags writes
 		select {
 		case <-ctx.Done():
 			return
 		case <-m.tagsChanged:
+		case <-announceAgain:
 		case <-repeat.C:
 			again = true
 		}

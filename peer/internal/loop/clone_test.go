@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/gossip/transport/memnet"
 	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/peertest"
@@ -180,5 +181,27 @@ func TestClusterClonesJoin(t *testing.T) {
 		c.Refused(api.JoinFailed, "the agent at "+stays.Address()+" has the same key")(nil, err)
 		c.Pass(time.Minute)
 		c.Holds("the other one goes on", peertest.AllOf(peertest.Ready([]*peertest.Node{stays}), standsBack(joins, stays)))
+	})
+}
+
+// No node can probe a clone behind NAT. The alarm lasts while the clone runs, even after Serf would have forgotten a failed boot.
+func TestClusterCloneThatCannotBeProbed(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 2, Silent: true}, func(t *testing.T, c *peertest.Cluster) {
+		all, original := c.Nodes, c.Nodes[1]
+		clone := c.CopyOf(original)
+		clone.Start()
+		named := peertest.Alarmed(all, original, "clone", "the host at "+clone.Address())
+		c.Within(30*time.Second, "all nodes name the clone", named)
+
+		for _, n := range all {
+			c.Net.BlockPort(n.Name, clone.Name, memnet.GossipPort)
+		}
+		for range 400 {
+			c.Pass(5 * time.Second)
+			c.Holds("the alarm stays", named)
+		}
+
+		clone.Stop()
+		c.Within(30*time.Second, "the alarm clears", peertest.Alarmed(all, original, "clone", ""))
 	})
 }
