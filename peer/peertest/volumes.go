@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
@@ -33,7 +35,7 @@ type VolumeEngine struct {
 	Frozen   atomic.Int32 // calls of Freeze that have not been resumed
 	Lags     atomic.Int64 // for how many ns Freeze waits before it begins, which slows each update of a replica
 
-	mu      sync.Mutex // guards the fields below
+	mu      *sync.Mutex // guards the fields below; see ShareEngine
 	volumes map[string]runtime.Volume
 	mounts  map[string][]api.Volume // by container
 	leases  map[string]*time.Timer  // by container
@@ -58,9 +60,22 @@ var (
 
 func newVolumeEngine(root string, h *handle) *VolumeEngine {
 	return &VolumeEngine{
-		handle: h, root: root,
+		handle: h, root: root, mu: new(sync.Mutex),
 		volumes: map[string]runtime.Volume{}, mounts: map[string][]api.Volume{}, leases: map[string]*time.Timer{},
 		taskVolumes: map[string]runtime.TaskVolume{}, foreign: map[string]ForeignContainer{}, allow: api.Allowances(),
+	}
+}
+
+// ShareEngine gives nodes that have never started the same engine ID and volumes. Each still sees only its own containers.
+func (c *Cluster) ShareEngine(nodes ...*Node) {
+	first := nodes[0].Volumes
+	for _, n := range nodes {
+		e := n.Volumes
+		e.root, e.mu, e.volumes, e.taskVolumes = first.root, first.mu, first.volumes, first.taskVolumes
+
+		dir, err := identity.Open(n.DataDir)
+		testkit.Must(c.T, err)
+		testkit.Must(c.T, errors.Join(dir.SetEngine("sharedEngine"), dir.Close()))
 	}
 }
 

@@ -122,6 +122,7 @@ func (mv *move) run(ctx context.Context) error {
 
 	err := mv.moveBoundTask(ctx, w)
 	mv.addSideEffect(volumes.DescribeUnmetRequirement(w, mv.slot, mv.target.ID))
+	mv.addSideEffect(volumes.DescribeSharedEngine(w, mv.slot, mv.target.ID))
 	mv.addNote(volumes.DescribeAnonymousMove(w, mv.slot, mv.target.ID))
 	mv.addSideEffect(volumes.DescribeJobsLeftBehind(w, mv.slot, mv.target.ID))
 	return err
@@ -137,7 +138,7 @@ func (mv *move) addSideEffect(text string) { mv.sideEffects = reason.Join(mv.sid
 func (mv *move) taskAfterMove(ctx context.Context, id string, task api.Task, target api.NodeID) api.Task {
 	// The data has not arrived yet, so report where it will be.
 	if mv.waitsForData && !mv.dryRun {
-		task.Home = status.HomeAfterMove(mv.state.View(), task, target)
+		task.Home = status.HomeAfterMove(mv.state.View(), task, mv.slot, target)
 		return task
 	}
 

@@ -11,6 +11,8 @@ const (
 	TooOldToMigrate           Code = "node %s runs an older version of orch that cannot copy volumes"
 	MigratesWith              Code = "%s must move too: %s"
 	EngineShared              Code = "node %s uses the same Docker daemon and runs task %s"
+	EngineSharedFailover      Code = "node %s uses the same Docker daemon and manages the failover of volume %s"
+	TargetSharesEngine        Code = "node %s shares its Docker engine with %s, so the move has no effect on which of them runs the task"
 	TargetHasVolume           Code = "node %s already has a different volume named %s"
 	TargetUnavailable         Code = "node %s is unreachable or does not support volumes"
 	NoTarget                  Code = "no other node can store the data"

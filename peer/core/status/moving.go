@@ -41,15 +41,26 @@ func fillMigration(w *world.World, task *api.Task, job *record.Job, key record.S
 }
 
 // HomeAfterMove returns the node that the task will show as its home once its volumes have migrated to the target node.
-// Several nodes can share an engine, so a stopped or completed task shows the first node of the target's engine.
-func HomeAfterMove(w *world.World, task api.Task, target api.NodeID) api.NodeID {
-	if task.Desired != "stopped" && task.State != api.Complete {
+func HomeAfterMove(w *world.World, task api.Task, key record.SlotKey, target api.NodeID) api.NodeID {
+	if task.Desired != "stopped" && !task.State.Final() {
 		return target
 	}
+	return homeAmong(w, w.HoldersAfterMove(key, target), key, task.Desired)
+}
 
-	engine := w.Node(target).Engine()
-	movedVolume := &record.Volume{Node: target, Key: record.VolumeKey{Engine: engine}}
-	return w.NodesWithVolume(movedVolume)[0]
+// homeAmong picks the node to show as a task's home. Nodes that share an engine all have the data, so it prefers the task's own node,
+// unless the task is stopped or has to leave that node.
+func homeAmong(w *world.World, holders *world.Holders, key record.SlotKey, desired string) api.NodeID {
+	task := w.AssignmentOf(key)
+	if task == nil || desired == "stopped" || !slices.Contains(holders.Nodes, task.Owner()) {
+		return holders.Nodes[0]
+	}
+
+	owner, eligible := w.Node(task.Owner()), w.EligibleHolders(holders)
+	if owner.Up() && !owner.IsEvacuating() || slices.Contains(eligible, owner.ID) {
+		return owner.ID
+	}
+	return eligible[0]
 }
 
 // volumesToEvacuate returns the volumes that must move off the node before it can finish draining or leaving. It

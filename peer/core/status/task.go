@@ -122,7 +122,7 @@ func desiredState(w *world.World, job *record.Job, key record.SlotKey) string {
 	return "running"
 }
 
-// dataNode returns the first node that stores the slot's data. It returns "" if there is none, or if the job is global.
+// dataNode returns the node that stores the slot's data. It returns "" if there is none, or if the job is global.
 func dataNode(w *world.World, job *record.Job, key record.SlotKey) api.NodeID {
 	if job.Lifecycle().Global {
 		return ""
@@ -132,7 +132,7 @@ func dataNode(w *world.World, job *record.Job, key record.SlotKey) api.NodeID {
 	if holders == nil || len(holders.Nodes) == 0 {
 		return ""
 	}
-	return holders.Nodes[0]
+	return homeAmong(w, holders, key, desiredState(w, job, key))
 }
 
 // setLostReason explains in the API task why it has not been rescheduled after its node failed.

@@ -258,7 +258,7 @@ func (m *Manager) requestedMigrations(w *world.World) (moves []action.Migrate) {
 
 	for _, name := range slices.Compact(requested) {
 		primary := m.primaryOf(name)
-		if !m.manages(w, primary) || primary.MigrateTo == "" {
+		if !m.isLocal(primary) || primary.MigrateTo == "" || !slices.Contains(policy.Moves(w).Senders(primary), m.self) {
 			continue
 		}
 		if m.isRequestOrphaned(primary) {
@@ -281,25 +281,11 @@ func (m *Manager) drainMigrations(w *world.World) (moves []action.Migrate) {
 		if len(group.Volumes) == 0 {
 			continue
 		}
-		if senderOf(w, group, primary) == m.self && shouldTryMigration(w, group) {
+		if slices.Contains(policy.Moves(w).Senders(primary), m.self) && shouldTryMigration(w, group) {
 			moves = append(moves, action.Migrate{VolumeGroup: group})
 		}
 	}
 	return moves
-}
-
-// senderOf returns the node that sends a volume group when several nodes share the primary's engine. It prefers the node that runs the
-// group's tasks, because the sender has to stop them.
-func senderOf(w *world.World, group record.VolumeGroup, primary *record.Volume) api.NodeID {
-	for _, key := range group.Slots {
-		if !w.IsActiveOn(key, primary.Key.Engine) {
-			continue
-		}
-		if owner := w.AssignmentOf(key).Owner(); w.Node(owner).Up() {
-			return owner
-		}
-	}
-	return w.NodeOfVolume(primary)
 }
 
 // shouldTryMigration reports whether a draining node should try to migrate the group.

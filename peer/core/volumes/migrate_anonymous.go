@@ -61,7 +61,12 @@ func (m *Manager) anonymousMigrations(w *world.World, named []action.Migrate) (m
 		if policy.Moves(w).IsRunningAtMostOnce(job, key) {
 			continue // the task must not be interrupted
 		}
-		move.VolumeGroup = policy.Moves(w).GroupFrom([]record.SlotKey{key}, m.engine)
+
+		leftEngine := m.engine
+		if OnEngineOf(w, move.To, m.self) {
+			leftEngine = "" // named volumes stay where they are, and so do their other tasks
+		}
+		move.VolumeGroup = policy.Moves(w).GroupFrom([]record.SlotKey{key}, leftEngine)
 		moves = append(moves, move)
 	}
 	return moves
@@ -77,7 +82,8 @@ func includesSlot(moves []action.Migrate, key record.SlotKey) bool {
 func (m *Manager) anonymousMigrationFor(w *world.World, job *record.Job, key record.SlotKey, set *record.AnonymousSet) (action.Migrate, bool) {
 	requiredNode, mustLeave := policy.Anonymous(w).MustLeave(job, key, set)
 	if requiredNode != "" {
-		return action.Migrate{To: requiredNode, Forced: true}, true
+		canRunHere := slices.Contains(w.Holders(job, key).Nodes, m.self)
+		return action.Migrate{To: requiredNode, Forced: !canRunHere}, true
 	}
 	if w.Holders(job, key) != nil {
 		return action.Migrate{}, false // the volumes move only together with the slot's other data

@@ -37,7 +37,7 @@ func (f *volumeFlow) inspectAnonymous(move action.Migrate) (*anonymousTransfer, 
 			names = append(names, namesToSend(set)...)
 		}
 	}
-	if len(names) == 0 {
+	if len(names) == 0 || OnEngineOf(w, move.To, f.m.self) {
 		return transfer, nil
 	}
 

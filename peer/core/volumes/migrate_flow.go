@@ -129,10 +129,25 @@ func (m *Manager) checkMigration(move action.Migrate, now time.Time) error {
 		return reason.FromText(task.Reason).Err()
 	}
 
-	// This node cannot stop the tasks of another node that shares its engine.
-	for _, key := range move.Slots {
-		if w.IsActiveOn(key, m.engine) && w.AssignmentOf(key).Owner() != m.self {
-			return reason.New(reason.EngineShared, w.NameOf(w.AssignmentOf(key).Owner()), key).Err()
+	if why := whySharedEngineBlocks(w, move.VolumeGroup, m.self, m.engine); why != nil {
+		return why.Err()
+	}
+	return nil
+}
+
+// whySharedEngineBlocks returns a reason if the sender cannot hand the group over because of another node on its engine. A node can
+// stop only its own tasks, and switch off failover only for the volumes that it manages.
+func whySharedEngineBlocks(w *world.World, group record.VolumeGroup, sender api.NodeID, engine string) *reason.Reason {
+	for _, key := range group.Slots {
+		if w.IsActiveOn(key, engine) && w.AssignmentOf(key).Owner() != sender {
+			return reason.New(reason.EngineShared, w.NameOf(w.AssignmentOf(key).Owner()), key)
+		}
+	}
+
+	for _, name := range group.Volumes {
+		primary := w.PrimaryOf(name)
+		if primary != nil && primary.Key.Engine == engine && primary.Quorum != nil && w.NodeOfVolume(primary) != sender {
+			return reason.New(reason.EngineSharedFailover, w.NameOf(w.NodeOfVolume(primary)), name)
 		}
 	}
 	return nil

@@ -162,6 +162,13 @@ func (s *Migration) Check(w *world.World) error {
 			WithHint("move the task after it exits")
 	}
 
+	for _, name := range s.Sent() {
+		primary, rules := w.PrimaryOf(name), policy.Moves(w)
+		if why := whySharedEngineBlocks(w, rules.GroupAt(primary), rules.Senders(primary)[0], primary.Key.Engine); why != nil {
+			return api.Errorf(api.NotMovable, "%s", why).WithHint("stop the jobs that use volume %s, move the task, and restart them", name)
+		}
+	}
+
 	// Every version of orch supports a simple migration. Any other needs up-to-date sources.
 	if s.isSimple(w, job) {
 		return nil

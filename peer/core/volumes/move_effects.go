@@ -90,6 +90,26 @@ func DescribeUnmetRequirement(w *world.World, key record.SlotKey, target api.Nod
 	return reason.New(reason.TargetUnsuitable, key.Job, w.NameOf(target), unmet).String()
 }
 
+// DescribeSharedEngine warns users if the slot's task may run on another node than the target, or returns "".
+func DescribeSharedEngine(w *world.World, key record.SlotKey, target api.NodeID) string {
+	set := w.MountedAnonymous(w.Job(key.Job).VersionForSlot(key.Slot), key)
+	if set != nil && !sameEngine(w, set.Node, target) {
+		return "" // the task follows its anonymous volumes to the target itself
+	}
+
+	var others reason.List
+	for _, id := range w.EligibleHolders(w.HoldersAfterMove(key, target)) {
+		if id != target {
+			others = append(others, w.NameOf(id))
+		}
+	}
+
+	if len(others) == 0 {
+		return ""
+	}
+	return reason.New(reason.TargetSharesEngine, w.NameOf(target), others).String()
+}
+
 // DescribeLeftovers tells users what remains on the old node after the named volumes have moved to
 // the target. It names host directories, because other programs may keep reading them.
 func DescribeLeftovers(w *world.World, names []string, target api.NodeID) string {

@@ -107,6 +107,16 @@ func storageHolders(w *World, job *record.Job, key record.SlotKey) *Holders {
 	return holders
 }
 
+// HoldersAfterMove returns the nodes that have the slot's data once a user has moved it to the target. Named volumes belong to all nodes
+// on the target's engine, whereas host directories and anonymous volumes tie a task to one node.
+func (w *World) HoldersAfterMove(key record.SlotKey, target api.NodeID) *Holders {
+	job, engine := w.Job(key.Job), w.Node(target).Engine()
+	if engine == "" || w.BoundNodes(job, key) == nil || w.ActivePin(job, key) != nil {
+		return &Holders{Nodes: []api.NodeID{target}}
+	}
+	return &Holders{Nodes: w.NodesWithVolume(&record.Volume{Node: target, Key: record.VolumeKey{Engine: engine}})}
+}
+
 // restrictToVolume narrows the holders, in place, to the nodes that have the volume. Nil holders stand for all nodes.
 func restrictToVolume(w *World, holders *Holders, volume *record.Volume) *Holders {
 	nodes := w.NodesWithVolume(volume)

@@ -65,6 +65,25 @@ func hasArrived(t, moved api.Task) bool {
 	return started && there && t.Unknown == ""
 }
 
+// startedBesideTarget reports whether a moved task has started on a node that shares the target's engine, and so its volumes. If so, it
+// warns the user.
+func (w *Waiter) startedBesideTarget(ctx context.Context, t, moved api.Task) bool {
+	started := t.State == api.Running || t.State == api.Complete
+	if !started || t.Attempt == moved.Attempt || t.Unknown != "" || t.Node != t.Home {
+		return false
+	}
+
+	// After an error the engine is "", and the next poll tries again.
+	target, _ := w.Service.Node(ctx, string(moved.Home))
+	actual, _ := w.Service.Node(ctx, string(t.Node))
+	if target.Engine == "" || target.Engine != actual.Engine {
+		return false
+	}
+
+	w.Report().Warnf("%s started on %s, which shares its Docker engine with %s", t.ID, actual.Name, target.Name)
+	return true
+}
+
 // UntilMoved waits until a task runs on its new node or, if it is not to run, until its volumes are there.
 // Moved is the task from the response to the move request. If the move keeps
 // failing or times out, it prints why and returns exit code 5 as an error.
@@ -89,7 +108,7 @@ func (w *Waiter) UntilMoved(ctx context.Context, moved api.Task) error {
 		for _, line := range append(migrationLines([]api.Task{t}, said), whyTheyStay([]api.Task{t}, said)...) {
 			w.log("%s", line)
 		}
-		if hasArrived(t, moved) {
+		if hasArrived(t, moved) || w.startedBesideTarget(ctx, t, moved) {
 			quiet, stuck = silence{}, stuckMove{}
 			return true, err
 		}

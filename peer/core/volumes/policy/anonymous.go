@@ -105,7 +105,9 @@ func (r AnonymousRules) MustLeave(job *record.Job, key record.SlotKey, set *reco
 		return "", r.facts.ShouldLeaveNode(job, key, node)
 	}
 
-	if slices.Contains(holders.Nodes, set.Node) {
+	// A draining node hands the task to another node on its engine, if one is in service.
+	handsOver := r.facts.Node(set.Node).IsEvacuating() && !slices.Contains(r.facts.EligibleHolders(holders), set.Node)
+	if slices.Contains(holders.Nodes, set.Node) && !handsOver {
 		return "", false // the volumes move with the other data, if at all
 	}
 	if !r.facts.AnyUp(holders) {

@@ -32,6 +32,7 @@ type moveFacts interface {
 	LacksPrimary(name string) bool
 	NameOf(id api.NodeID) string
 	Node(id api.NodeID) *world.Node
+	NodeOfVolume(v *record.Volume) api.NodeID
 	NodesWithVolume(v *record.Volume) (out []api.NodeID)
 	ActivePin(j *record.Job, k record.SlotKey) *record.Pin
 	PrimaryOf(name string) *record.Volume
@@ -251,6 +252,21 @@ func (r MoveRules) MigratesTo(job *record.Job, key record.SlotKey) api.NodeID {
 	return ""
 }
 
+// Senders returns the nodes that try to migrate a primary volume: those on its engine that run tasks of its group, because the sender has
+// to stop these. If no task runs, it is the node that manages the volume. Several senders all fail, and their tasks show why.
+func (r MoveRules) Senders(primary *record.Volume) (senders []api.NodeID) {
+	for _, key := range r.GroupAt(primary).Slots {
+		if r.facts.IsActiveOn(key, primary.Key.Engine) && r.facts.Node(r.slotRecord(key).Owner()).Up() {
+			senders = append(senders, r.slotRecord(key).Owner())
+		}
+	}
+
+	if len(senders) == 0 {
+		return []api.NodeID{r.facts.NodeOfVolume(primary)}
+	}
+	return senders
+}
+
 // A node is empty when no job needs a volume on it, whether that job runs or not.
 
 // NeededOn returns the primary volumes that jobs would lose if the node were removed, sorted by name.
@@ -274,6 +290,9 @@ func (r MoveRules) NeededOn(id api.NodeID) []*record.Volume {
 		if !slices.Contains(r.facts.EligibleHolders(holders), id) {
 			continue // another node on the same engine takes over the tasks
 		}
+		if len(holders.Nodes) > 1 && r.isLeftToOtherNode(primary, id) {
+			continue
+		}
 		if r.isNeeded(primary) {
 			needed = append(needed, primary)
 		}
@@ -281,6 +300,14 @@ func (r MoveRules) NeededOn(id api.NodeID) []*record.Volume {
 
 	slices.SortFunc(needed, func(a, b *record.Volume) int { return cmp.Compare(a.Key.Name, b.Key.Name) })
 	return needed
+}
+
+// isLeftToOtherNode reports whether another node on the same engine keeps the volume, or still runs its tasks. An idle node that is
+// drained does not count: its drain may have ended, so the user would take the host for empty.
+func (r MoveRules) isLeftToOtherNode(primary *record.Volume, id api.NodeID) bool {
+	senders := r.Senders(primary)
+	inUse := slices.ContainsFunc(r.SlotsNeeding(primary), func(k record.SlotKey) bool { return r.facts.IsActiveOn(k, primary.Key.Engine) })
+	return !slices.Contains(senders, id) && (inUse || !r.facts.Node(senders[0]).IsEvacuating())
 }
 
 // isNeeded reports whether any slot depends on the primary volume.
