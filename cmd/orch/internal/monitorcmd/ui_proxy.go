@@ -3,6 +3,7 @@ package monitorcmd
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -11,9 +12,11 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // proxy serves the API of node on a loopback port for the browser, until ctx ends. Every user of this machine can connect to the
@@ -24,7 +27,8 @@ func (u *uiCommand) proxy(ctx context.Context, node console.APIDialer, fragment 
 		return fmt.Errorf("cannot open the dashboard: %w", err)
 	}
 	secret := "/" + rand.Text()
-	s := &http.Server{Handler: onlyOwnPage(http.StripPrefix(secret, toNode(node, u.roleToken))), ReadHeaderTimeout: 10 * time.Second}
+	handler := http.StripPrefix(secret, toNode(node, u.roleToken, u.env.Report()))
+	s := &http.Server{Handler: onlyOwnPage(handler), ReadHeaderTimeout: 10 * time.Second}
 	defer context.AfterFunc(ctx, func() { _ = s.Close() })() // it only ends connections
 	u.env.Report().Notef("Serving the dashboard. Press Ctrl-C to stop.")
 	u.open("http://" + l.Addr().String() + secret + "/" + fragment)
@@ -49,7 +53,19 @@ func onlyOwnPage(next http.Handler) http.Handler {
 
 // toNode returns a reverse proxy to the API of node. A token replaces whatever the browser sends, because the node may treat a request
 // without a valid token as an admin's.
-func toNode(node console.APIDialer, token string) http.Handler {
+func toNode(node console.APIDialer, token string, report output.Reporter) http.Handler {
+	// The page retries every second, so each cause is reported only once until the node responds again.
+	var reported sync.Map
+	warn := func(err error) {
+		if err == nil || errors.Is(err, context.Canceled) {
+			return
+		}
+		_, isKnown := reported.LoadOrStore(err.Error(), true)
+		if !isKnown {
+			report.Warnf("the dashboard has lost its connection: %v", err)
+		}
+	}
+
 	return &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			if token != "" {
@@ -63,13 +79,22 @@ func toNode(node console.APIDialer, token string) http.Handler {
 		Transport: &http.Transport{
 			DisableCompression: true,
 			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-				return node.Dial(ctx)
+				conn, err := node.Dial(ctx)
+				warn(err) // the browser may have given up long before SSH does
+				return conn, err
 			},
 		},
 		FlushInterval: -1, // at once
 
-		// The page itself reports a node that does not respond, and retries every few seconds.
-		ErrorLog: log.New(io.Discard, "", 0),
+		ModifyResponse: func(*http.Response) error {
+			reported.Clear()
+			return nil
+		},
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
+			warn(err)
+			w.WriteHeader(http.StatusBadGateway)
+		},
+		ErrorLog: log.New(io.Discard, "", 0), // only broken streams are left, which the page reopens
 	}
 }
 

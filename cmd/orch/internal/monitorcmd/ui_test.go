@@ -141,3 +141,27 @@ func (l lines) Write(b []byte) (int, error) {
 	l <- string(b)
 	return len(b), nil
 }
+
+func TestUIReportsWhyItCannotConnect(t *testing.T) {
+	at, messages := make(lines, 10), make(lines, 10)
+	env := clitest.NewEnv(nil)
+	env.Stdout, env.Stderr = at, messages
+	socket := filepath.Join(t.TempDir(), "gone")
+	node, err := rest.NewClient([]string{"unix://" + socket}, "")
+	testkit.Must(t, err)
+	go func() { _ = monitorcmd.ProxyUI(t.Context(), env, node) }()
+	page := strings.TrimSpace(<-at)
+	<-messages // the greeting
+
+	for range 3 {
+		if got, _ := clitest.Fetch(t, page); got != http.StatusBadGateway {
+			t.Errorf("got status %d, want 502", got)
+		}
+	}
+	if got := len(messages); got != 1 {
+		t.Fatalf("got %d messages, want 1", got)
+	}
+	if got, want := <-messages, "no such file"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q in it", got, want)
+	}
+}
