@@ -13,6 +13,9 @@ type Written struct {
 	// Unresolved says why the image's digest could not be looked up. The job then keeps the digest
 	// that it had for that image, if any. Versions up to 0.6.0 leave it empty.
 	Unresolved string `json:",omitempty"`
+	// DataWarning says which task will not get its newest data because the write has changed its mounts. Versions up to 0.7.0
+	// leave it empty.
+	DataWarning string `json:",omitempty"`
 }
 
 // Durable reports whether enough nodes have persisted the write. If not, replication is still in progress, and the write is lost if the

@@ -307,7 +307,7 @@ func answers(s schemas, rt rest.Route) object {
 		heads = append(heads, "ETag")
 	}
 	if rt.Write {
-		heads = append(heads, "Orch-Durable", "Orch-Existed", "Orch-Refused", "Orch-Unresolved")
+		heads = append(heads, "Orch-Durable", "Orch-Existed", "Orch-Refused", "Orch-Unresolved", "Warning")
 	}
 	if slices.Contains(rt.Query, "limit") {
 		heads = append(heads, "Link")
@@ -340,7 +340,7 @@ func answers(s schemas, rt rest.Route) object {
 		responses["304"] = unchanged()
 	}
 	if rt.Write {
-		responses["202"] = answer("done, but not enough nodes have it on disk yet; it is still being copied", "Warning")
+		responses["202"] = answer("done, but not enough nodes have it on disk yet; it is still being copied")
 	}
 	return responses
 }
@@ -384,7 +384,7 @@ func headers() object {
 		"Orch-View":        "how much of the cluster that node sees: alive=2, known=3, synced, isolated",
 		"Retry-After":      "how many seconds to wait before trying again",
 		"WWW-Authenticate": "Bearer",
-		"Warning":          "how many nodes have the write on disk so far",
+		"Warning":          "199: how many nodes have the write on disk so far; 299: a task will not get its newest data",
 	} {
 		all[name] = object{"description": about, "schema": object{"type": "string"}}
 	}

@@ -24,6 +24,9 @@ const headerDigest = "Orch-Digest"
 // headerUnresolved says why the image's digest could not be looked up.
 const headerUnresolved = "Orch-Unresolved"
 
+// dataWarningPrefix begins the Warning header that has [api.Written.DataWarning].
+const dataWarningPrefix = "299 orch "
+
 // writeOptions parses the headers of a write, such as its preconditions and idempotency key.
 func writeOptions(r *http.Request) (api.WriteOptions, error) {
 	o := api.WriteOptions{
@@ -94,6 +97,9 @@ func writeWritten(w http.ResponseWriter, wr api.Written) error {
 		wr.Job.Durability = &api.Durability{Disks: wr.Disks, Wanted: wr.Wanted}
 		status = http.StatusAccepted
 	}
+	if wr.DataWarning != "" {
+		h.Add("Warning", dataWarningPrefix+strconv.QuoteToASCII(wr.DataWarning))
+	}
 	return writeJSON(w, status, wr.Job)
 }
 
@@ -102,6 +108,12 @@ func getWritten(h http.Header) api.Written {
 	wr := api.Written{Existed: h.Get(headerExisted) == "true", Created: h.Get("Location") != "", Wanted: 1}
 	wr.Refused, _ = url.PathUnescape(h.Get(headerRefused))
 	wr.Unresolved, _ = url.PathUnescape(h.Get(headerUnresolved))
+	for _, warning := range h.Values("Warning") {
+		if text, ok := strings.CutPrefix(warning, dataWarningPrefix); ok {
+			wr.DataWarning, _ = strconv.Unquote(text)
+		}
+	}
+
 	disks, wanted, _ := strings.Cut(h.Get(headerDurable), "/")
 	d, err1 := strconv.Atoi(disks)
 	w, err2 := strconv.Atoi(wanted)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -13,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/rights"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -53,6 +55,7 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 		if err != nil {
 			return api.Written{}, err
 		}
+		warning := s.dataWarning(old, next)
 		wanted := s.Disks()
 		ack, stale, err := s.store(ctx, wanted, anyDisk, recs)
 		// A job that fills all disks has to be removable. The user is told on how many disks the write is.
@@ -62,6 +65,7 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 		if len(ack.Greater) == 0 {
 			w, err := s.written(recs[0], ack.Disks, wanted)
 			w.Created = old == nil || old.Removed
+			w.DataWarning = warning
 			return w, err
 		}
 		if ctx.Err() != nil || !stale && !s.wasDone(ch) {
@@ -69,6 +73,22 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 		}
 	}
 	return api.Written{}, s.conflictError(ch.Name)
+}
+
+// dataWarning describes the first task that would miss its newest data if next replaced old, which may be nil. It returns "" if there is
+// none, or if the write keeps the mounts and so is not the cause.
+func (s *State) dataWarning(old, next *record.Job) string {
+	keepsMounts := old != nil && !old.Removed && reflect.DeepEqual(old.Spec.Volumes, next.Spec.Volumes)
+	if next.Removed || len(next.Spec.Volumes) == 0 || keepsMounts {
+		return ""
+	}
+
+	for _, data := range volumes.Preview(s.View(), next) {
+		if data.Effect == api.DataOther || data.Effect == api.DataBarred {
+			return data.Detail
+		}
+	}
+	return ""
 }
 
 // noteLookupError adds to the result of a write why the image's digest is unknown. The error may be nil.
