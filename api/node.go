@@ -32,6 +32,14 @@ const (
 	NodeLeft       NodeStatus = "left"
 )
 
+// Word returns the status as text for people. A failed node is called unreachable, as in alerts, because it may only be cut off.
+func (s NodeStatus) Word() string {
+	if s == NodeFailed {
+		return "unreachable"
+	}
+	return string(s)
+}
+
 // Node is a cluster node, as seen by the responding node.
 type Node struct {
 	ID         NodeID            `json:"id"`
@@ -100,8 +108,8 @@ func (n Node) CheckRemovable() error {
 	if n.Status == NodeFailed || n.Status == NodeLeft {
 		return nil
 	}
-	return Errorf(NodeAlive, "node %s is %s: only a failed node can be removed", n.Name, n.Status).
-		WithHint("for a failed node with the same name, use its short ID; to list IDs, run: orch nodes")
+	return Errorf(NodeAlive, "node %s is %s: only an unreachable node can be removed", n.Name, n.Status).
+		WithHint("for an unreachable node with the same name, use its short ID; to list IDs, run: orch nodes")
 }
 
 // Draining holds the options for draining a node.

@@ -96,7 +96,7 @@ func TestDockerDomainTraffic(t *testing.T) {
 	n.noneFails(ctx, "when a machine is killed", 50, shopURL+"?wait=100ms", all[:2], func() {
 		c.must("ip link set eth0 down")
 		c.off()
-		a.shows(ctx, "orch nodes", `\nc .*failed`)
+		a.shows(ctx, "orch nodes", `\nc .*unreachable`)
 		a.prints(ctx, "orch ps shop-web | grep -v ' c '", 3, " running ")
 	})
 	a.shows(ctx, "curl -s localhost:7070/v1/metrics/nodes/a", `orch_domain_requests_total\{job_name="shop-web",status="2xx"\} [1-9]`)
@@ -174,8 +174,8 @@ func TestDockerDomainCertificates(t *testing.T) {
 	n.noneFails(ctx, "in a partition", 10, shopURL, all, func() {
 		const cut = "for peer in 1 2; do iptables %s INPUT -s 203.0.113.$peer -j DROP; done"
 		c.must(fmt.Sprintf(cut, "-A"))
-		a.shows(ctx, "orch nodes", `\nc .*failed`)
-		c.prints(ctx, "orch nodes", 2, "failed")
+		a.shows(ctx, "orch nodes", `\nc .*unreachable`)
+		c.prints(ctx, "orch nodes", 2, "unreachable")
 		before := serial
 		renew(a, a, b) // c answers its part of the challenges
 		serial = before

@@ -96,7 +96,7 @@ func TestFirstHourOfAnOperator(t *testing.T) {
 	out = types(0, append([]string{"run", "--name", "late", "--timeout", "1m", "--stable", "100ms"}, sleep...)...)
 	says(t, "a job on one disk of three", out.Stderr, "1 of 3")
 	settle(ctx, t, lab, "web", 3, 30*time.Second)
-	says(t, "nodes", types(0, "nodes").Stdout, "failed")
+	says(t, "nodes", types(0, "nodes").Stdout, "unreachable")
 	says(t, "a check", types(5, "check").Stderr, "1 of 5 nodes answered", "no violation, 4 silent")
 	types(0, "node", "rm", "n5")
 }

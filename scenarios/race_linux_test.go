@@ -46,7 +46,7 @@ func TestDockerNoDataRaces(t *testing.T) {
 	c.must("ip link set eth0 down") // its agent lives on, and has to end the task
 
 	// The domain fills the minute until the failover.
-	a.shows(ctx, "orch nodes", `\nc .*failed`)
+	a.shows(ctx, "orch nodes", `\nc .*unreachable`)
 	a.must("orch run --pull never --name shop --replicas 2 --update-monitor 1s --domain " + shopName + " tiny:1 site 8080")
 	n.awaitCertificate(ctx, shopURL, "", a, b)
 	n.noneFails(ctx, "during an update", 20, shopURL+"?wait=100ms", []*machine{a, b}, func() {

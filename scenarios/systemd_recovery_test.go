@@ -59,7 +59,7 @@ func (f *fleet) reinstallSecond(t *testing.T) {
 	f.second.Must(t, loseNode+" && rm -r /var/lib/orch && docker volume rm orch-engine")
 	f.second.Must(t, recipe(t, "recovery.md", "A reinstalled host", 1))
 	f.first.Await(t, tasksOfPG, "restore the data there, then run: orch move pg.0 second")
-	f.first.Await(t, "orch nodes | grep ^second | grep -c -e failed -e ready", `^2`)
+	f.first.Await(t, "orch nodes | grep ^second | grep -c -e unreachable -e ready", `^2`)
 	f.first.Must(t, recipe(t, "recovery.md", "A reinstalled host", 2))
 	awaitRuns(t, f.second, 3)
 }
@@ -73,7 +73,7 @@ func (f *fleet) replaceLostVolume(t *testing.T) {
 	// In place of restic, a program writes one line, and then fails unless the test has made the file "mended".
 	m.Must(t, `touch restic.env && echo swordfish | orch secret create restic-password - &&
 		docker commit -c 'ENTRYPOINT ["/tiny", "count", "/data/runs", "cat", "/data/mended", "exit", "0"]' $(docker create tiny) restic/restic`)
-	m.Await(t, "orch nodes", `second .* failed`)
+	m.Await(t, "orch nodes", `second .* unreachable`)
 	const create = "orch volume create pgdata --node first"
 	m.Must(t, adviceIn(t, exitsWith(t, m, create, 4), `orch node rm \w+`))
 	m.Must(t, adviceIn(t, exitsWith(t, m, create, 4, "first has old data"), `orch volume rm \w+ --node \w+`))

@@ -98,7 +98,7 @@ func (m *Manager) searchNode(ctx context.Context, id api.NodeID, req rpc.SearchR
 			return rpc.SearchResponse{Fault: "it did not respond in time"}
 		}
 	}
-	return rpc.SearchResponse{Fault: "it is down"}
+	return rpc.SearchResponse{Fault: "it is unreachable"}
 }
 
 // mayAnswer reports whether a node is alive, or has joined so recently that gossip may not know yet.

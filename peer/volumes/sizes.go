@@ -32,7 +32,7 @@ type volumeSizes struct {
 // call.
 func (m *Manager) VolumeSizes(ctx context.Context, node api.NodeID) (map[string]api.Bytes, error) {
 	if !m.state.View().Node(node).Alive {
-		return nil, api.Errorf(api.NodeUnreachable, "node %s is down", m.state.NameOf(node))
+		return nil, api.Errorf(api.NodeUnreachable, "node %s is unreachable", m.state.NameOf(node))
 	}
 	resp, err := rpc.VolumeSizes.Call(ctx, m.state.RPC, node, rpc.Empty{})
 	return resp.Sizes, err

@@ -54,7 +54,7 @@ web  app:1  outdated  aaaaaaaaaaaa  bbbbbbbbbbbb  docker.io
 
 		c.Crash(c.Nodes[2])
 		c.Pass(time.Minute)
-		orch("image ls --format {{.Nodes}}").Want(t, exit.Done, "warning: node n2 is down, so its images are not listed").
+		orch("image ls --format {{.Nodes}}").Want(t, exit.Done, "warning: node n2 is unreachable, so its images are not listed").
 			WantOut(t, "[n0 n1]\n")
 	})
 }

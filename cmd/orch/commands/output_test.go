@@ -26,6 +26,7 @@ func TestForms(t *testing.T) {
 		"jobs --format {{.Labels.tier}}":                                 "\nfront\n",
 		"jobs -q -f type=batch -f type=service -f label=tier":            "web\n",
 		"nodes -q -f driver=process -f driver=docker -f status=draining": "Hc81LmPq\n",
+		"nodes -q --no-trunc -f status=unreachable":                      "12D3KooWJk29dQwErest\n",
 		"nodes -q --no-trunc -f status=failed":                           "12D3KooWJk29dQwErest\n",
 		"scale -d web=1 --format {{.Name}}={{.Replicas}}":                "web=1\n",
 		"scale -d web=1 nightly=2 -o name":                               "web\nnightly\n",

@@ -103,7 +103,7 @@ const (
 	SpareAddsNoNode  Code = "already runs a task of the job, or has no task network"
 	SpareForUpdate   Code = "started as a spare in the previous version because a node failed during the update"
 	OnSilentNode     Code = "its node is silent"
-	MachineSilent    Code = "silent: not responding, but not yet declared failed"
+	MachineSilent    Code = "silent: not responding, but not yet declared unreachable"
 )
 
 // What becomes of the two sides of a preemption.

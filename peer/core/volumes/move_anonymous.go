@@ -101,7 +101,7 @@ func DescribeAnonymousMove(w *world.World, key record.SlotKey, target api.NodeID
 	paths := reason.List(set.Paths())
 	sourceName := w.NameOf(set.Node)
 	if !w.Node(set.Node).Up() {
-		return reason.New(reason.AnonymousStay, key, paths, sourceName, "that node is down").String()
+		return reason.New(reason.AnonymousStay, key, paths, sourceName, "that node is unreachable").String()
 	}
 	if why := policy.Anonymous(w).WhyCannotMigrate(set); why != nil {
 		return reason.New(reason.AnonymousStay, key, paths, sourceName, why).String()

@@ -206,7 +206,7 @@ func (m *Monitor) checkAlive(n *world.Node, name string) error {
 	if n.Alive || n.ID == m.state.ID {
 		return nil
 	}
-	return api.Errorf(api.NodeUnreachable, "node %s is down", name)
+	return api.Errorf(api.NodeUnreachable, "node %s is unreachable", name)
 }
 
 // serveStats sends what the tasks of this node use.

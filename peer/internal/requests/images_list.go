@@ -115,7 +115,7 @@ func (il *ImageLister) askForImages(ctx context.Context) (stock catalog.Stock) {
 // imagesOf returns the images of the node n with that name, or else a sentence that says why not.
 func (il *ImageLister) imagesOf(ctx context.Context, n *world.Node, name string) (images []catalog.Held, silence string) {
 	if !n.Alive && n.ID != il.state.ID {
-		return nil, fmt.Sprintf("node %s is down", name)
+		return nil, fmt.Sprintf("node %s is unreachable", name)
 	}
 	err := rpc.Images.Allow(imagesWait).Stream(ctx, il.state.RPC, n.ID, rpc.Empty{}, func(resp rpc.ImagesResponse) error {
 		for _, image := range resp.Images {

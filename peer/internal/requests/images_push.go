@@ -135,7 +135,7 @@ func (rq *Requests) nodesToPushTo(ctx context.Context, d runtime.Driver, names [
 func (rq *Requests) pushTo(ctx context.Context, n api.Node, name string, image runtime.Image, tell func(string)) error {
 	pid, err := rq.state.RPC.PeerID(n.ID)
 	if err != nil || n.Status == api.NodeFailed {
-		return fmt.Errorf("node %s is down", n.Name)
+		return fmt.Errorf("node %s is unreachable", n.Name)
 	}
 	if !slices.Contains(n.Drivers, state.DriverWith[runtime.ImageDriver](rq.state).Name()) {
 		return fmt.Errorf("node %s has no working container engine", n.Name)

@@ -188,7 +188,7 @@ func (rq *Requests) RestartTaskWith(ctx context.Context, id string, o api.TaskRe
 	case err != nil:
 		return api.Task{}, err
 	case t.State == api.Lost:
-		return api.Task{}, api.Errorf(api.NodeUnreachable, "node %s, which ran %s, is down", t.NodeName, t.Attempt)
+		return api.Task{}, api.Errorf(api.NodeUnreachable, "node %s, which ran %s, is unreachable", t.NodeName, t.Attempt)
 	case t.Node == "":
 		return api.Task{}, api.Errorf(api.NotRunning, "task %s is %s: there is nothing to restart", id, t.State)
 	}

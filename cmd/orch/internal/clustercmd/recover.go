@@ -122,7 +122,7 @@ func readQuarantined(ctx context.Context, report output.Reporter, c console.Clie
 	var errs console.ErrorList
 	for _, n := range nodes {
 		if !check.IsAlive(n) {
-			report.Warnf("node %s is %s, so its recoverable jobs cannot be listed", n.Name, n.Status)
+			report.Warnf("node %s is %s, so its recoverable jobs cannot be listed", n.Name, n.Status.Word())
 			continue
 		}
 		one, err := console.ReadList[api.Aside](ctx, c, rest.AsidePath(n.ID), nil)

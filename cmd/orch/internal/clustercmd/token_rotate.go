@@ -124,7 +124,7 @@ func (r *rotateCommand) confirm(stay []api.Node) (bool, error) {
 	}
 	r.say("These nodes will receive the new secret:")
 	for _, n := range stay {
-		r.say("  %s  %s  %s  %s", n.Name, n.ID.Short(), n.Address, n.Status)
+		r.say("  %s  %s  %s  %s", n.Name, n.ID.Short(), n.Address, n.Status.Word())
 	}
 	output.Prompt(r.env.Stderr, "An attacker may have added nodes. Do you recognize all of these nodes? [y/N] ")
 	answer, _ := r.answers.ReadString('\n') // without an answer, it is no

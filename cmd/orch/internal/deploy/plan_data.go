@@ -157,7 +157,7 @@ func (dc *dataChecker) firstWithFiles(
 	group.SetLimit(maxParallelQueries)
 	for i, location := range locations {
 		if !check.IsAlive(location.node) {
-			failures[i] = errors.New("it is down")
+			failures[i] = errors.New("it is unreachable")
 			continue
 		}
 		group.Go(func() error {

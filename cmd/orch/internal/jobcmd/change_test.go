@@ -53,7 +53,7 @@ func TestChanges(t *testing.T) {
 		"stop detached": {"stop -d web", [][]api.Task{list(stopping)}, 0, "web\n", "stored on 3 nodes",
 			"stop web", [2]time.Duration{0, 0}},
 		"stop with a dead node": {"stop web", [][]api.Task{list(clitest.Task(0, api.Lost, "n1"))}, 0, "web\n",
-			"warning: task web.0 was on node n1, which is down",
+			"warning: task web.0 was on node n1, which is unreachable",
 			"stop web", [2]time.Duration{0, time.Second}},
 		"rm": {"rm web", [][]api.Task{list(running), list(stopping), list(stopped)}, 0, "web\n", "web all tasks stopped\n",
 			"remove web", [2]time.Duration{100 * time.Millisecond, time.Second}},
@@ -214,7 +214,7 @@ func TestDrainThatIsOver(t *testing.T) {
 		code int
 		say  string
 	}{
-		api.NodeFailed: {exit.Failed, "home failed before it was drained."},
+		api.NodeFailed: {exit.Failed, "home became unreachable before it was drained."},
 		api.NodeLeft:   {exit.Done, "home has left the cluster"},
 		api.NodeReady:  {exit.Refused, "error: home was resumed by another client\nhint: to drain it again, run: orch node drain home"},
 	} {
@@ -310,7 +310,7 @@ func TestStopWarnsOfASilentNode(t *testing.T) {
 		f := clitest.WithJobs(clitest.Steps(nil), "web")
 		f.JobList[0].Type = api.ServiceJob
 		f.NodeList = []api.Node{{Name: "n4", Status: api.NodeReady, Silent: true}}
-		clitest.Waited(t, f, line).Want(t, exit.Done, "warning: node n4 is not responding")
+		clitest.Waited(t, f, line).Want(t, exit.Done, "warning: node n4 is silent")
 	}
 }
 

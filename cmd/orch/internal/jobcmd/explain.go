@@ -377,7 +377,7 @@ func (e *explainCommand) printRefusals(s api.Explanation) error {
 	}
 	t := &output.Table{Header: []string{"TASKS", "ANSWER", "NODES", "WHY"}}
 	for _, g := range s.Refusals {
-		answer, why := "not asked", g.Reason
+		answer, why := "not asked", api.NodeStatus(g.Reason).Word()
 		if g.Asked {
 			answer = "refused"
 			why = why + jobview.RetryText(api.Refusal{Retry: g.Retry, After: g.After})

@@ -28,7 +28,7 @@ func AuctionLines(s api.Sheet, task int) []string {
 	lines = append(lines, awards(s, task)...)
 	var not []string
 	for _, n := range s.NotAsked {
-		not = append(not, cmp.Or(n.NodeName, n.Node.Short())+" "+n.Reason)
+		not = append(not, cmp.Or(n.NodeName, n.Node.Short())+" "+api.NodeStatus(n.Reason).Word())
 	}
 	if len(not) > 0 {
 		lines = append(lines, NotAskedLabel+strings.Join(not, ", "))

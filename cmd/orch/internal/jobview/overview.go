@@ -17,11 +17,11 @@ import (
 // maxNames is how many nodes or jobs of one state are named.
 const maxNames = 3
 
-// NodesOverview returns how many nodes have which status, such as "2 ready, 1 failed (n2)".
+// NodesOverview returns how many nodes have which status, such as "2 ready, 1 unreachable (n2)".
 func NodesOverview(nodes []api.Node) string {
 	names := map[string][]string{}
 	for _, n := range nodes {
-		state := string(n.Status)
+		state := n.Status.Word()
 		if n.Status == api.NodeReady && n.Cordoned {
 			state = "cordoned"
 		}

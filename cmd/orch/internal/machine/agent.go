@@ -42,7 +42,7 @@ func (a *Agent) CheckUp(ids ...api.NodeID) error {
 			return fmt.Errorf("the agent does not list node %s", id.Short())
 		}
 		if n := a.Nodes[i]; !IsUp(n) {
-			return errors.New(strings.TrimSuffix(fmt.Sprintf("node %s is %s: %s", n.Name, n.Status, n.Reason), ": "))
+			return errors.New(strings.TrimSuffix(fmt.Sprintf("node %s is %s: %s", n.Name, n.Status.Word(), n.Reason), ": "))
 		}
 	}
 	return nil

@@ -32,12 +32,12 @@ func newNodeRemoveCommand(env *console.Env) *cobra.Command {
 	}
 	cmd := n.register(&cobra.Command{
 		Use:   "rm NODE...",
-		Short: "Remove dead nodes from the cluster",
-		Long: `Remove dead nodes from the cluster. Until a dead node is removed, the other nodes keep trying to
+		Short: "Remove unreachable nodes from the cluster",
+		Long: `Remove unreachable nodes from the cluster. Until a node is removed, the other nodes keep trying to
 contact it, and a small cluster warns that changes are stored on too few nodes.
 
 Specify nodes by name, short ID or unique ID prefix. If a host was reinstalled under the same
-name, the name refers to the dead node.`,
+name, the name refers to the unreachable node.`,
 		Example: `  orch node rm vps2
   orch node rm Jk29`,
 		Args: cli.NodeNames,

@@ -43,12 +43,13 @@ func NewNodesCommand(env *console.Env) *cobra.Command {
 	}
 	return cli.WithList[api.Node](env, cmd, &l,
 		cli.FilterKey{Name: "status", Values: cli.Words(api.NodeStarting, api.NodeReady, api.NodeRestarting, api.NodeDraining,
-			api.NodeDrained, api.NodeFailed, api.NodeLeft)},
+			api.NodeDrained, api.NodeFailed, api.NodeStatus(api.NodeFailed.Word()), api.NodeLeft)},
 		cli.FilterKey{Name: "driver"}, cli.FilterKey{Name: "label"})
 }
 
 func keepNode(node api.Node, filters map[string][]string) bool {
-	return cli.Matches(filters["status"], string(node.Status)) && cli.HasLabels(node.Labels, filters["label"]) &&
+	hasStatus := cli.Matches(filters["status"], string(node.Status)) || cli.Matches(filters["status"], node.Status.Word())
+	return hasStatus && cli.HasLabels(node.Labels, filters["label"]) &&
 		(len(filters["driver"]) == 0 || slices.ContainsFunc(node.Drivers, func(d string) bool { return cli.Matches(filters["driver"], d) }))
 }
 
@@ -158,9 +159,9 @@ func nodeStatus(node api.Node) string {
 		notes = append(notes, output.Count(node.OldAgents, "old agent"))
 	}
 	if len(notes) == 0 {
-		return string(node.Status)
+		return node.Status.Word()
 	}
-	return fmt.Sprintf("%s (%s)", node.Status, strings.Join(notes, ", "))
+	return fmt.Sprintf("%s (%s)", node.Status.Word(), strings.Join(notes, ", "))
 }
 
 // statusNote returns what matters most beside a node's status, such as an alarm or the tasks left to drain, or "".

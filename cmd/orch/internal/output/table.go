@@ -81,7 +81,7 @@ func colourState(s string) string {
 	switch strings.TrimSuffix(word, ":") {
 	case "running", "complete", "ready":
 		colour = "32"
-	case "failed", "lost", "violation":
+	case "failed", "lost", "unreachable", "violation":
 		colour = "31"
 	case "pending", "accepted", "pulling", "starting", "stopping", "restarting", "draining", "degraded",
 		"updating", "removing", "unsettled", "silent", "not_served":

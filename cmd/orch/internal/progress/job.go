@@ -199,7 +199,7 @@ func (j *Job) UntilGone(ctx context.Context, before Status) error {
 	for _, t := range slices.Concat(before.Tasks, before.Leaving) {
 		incarnation = max(incarnation, t.Life)
 		if t.State == api.Lost {
-			j.Report().Warnf("task %s was on node %s, which is down: the task will be stopped if the node returns", t.ID, t.NodeName)
+			j.Report().Warnf("task %s was on node %s, which is unreachable: the task will be stopped if the node returns", t.ID, t.NodeName)
 		}
 	}
 	s := Status{Name: j.Name}
@@ -251,7 +251,7 @@ func (j *Job) warnOfSilentNodes(ctx context.Context, before Status) {
 	nodes, _ := j.Service.Nodes(ctx) // the stop has succeeded either way
 	for _, n := range nodes {
 		if n.Silent {
-			j.Report().Warnf("node %s is not responding. If it still runs a task of %s, the task will stop when the node returns", n.Name, j.Name)
+			j.Report().Warnf("node %s is silent. If it still runs a task of %s, the task will stop when the node returns", n.Name, j.Name)
 		}
 	}
 }

@@ -111,7 +111,7 @@ func drainEnded(s api.NodeStatus, draining bool) bool {
 func (w *Waiter) drainResult(node api.Node, s api.NodeStatus) error {
 	switch s {
 	case api.NodeFailed:
-		w.Report().Notef("%s failed before it was drained. Draining will continue if the node returns", node.Name)
+		w.Report().Notef("%s became unreachable before it was drained. Draining will continue if the node returns", node.Name)
 		return exit.Status(exit.Failed)
 	case api.NodeLeft:
 		w.Report().Notef("%s has left the cluster and has no tasks", node.Name)

@@ -146,7 +146,7 @@ func (e *Enforcer) askMembers(ctx context.Context, w *world.World, req rpc.Isola
 		a := &memberAnswer{name: w.NameOf(id)}
 		answers = append(answers, a)
 		if !node.Alive {
-			a.err = api.Errorf(api.NodeUnreachable, "node %s is down", a.name)
+			a.err = api.Errorf(api.NodeUnreachable, "node %s is unreachable", a.name)
 			continue
 		}
 		calls.Go(func() {
