@@ -3,7 +3,7 @@
 /**
  * A change that a button makes. Ready says what it needs to know first, and plan makes a dry run.
  * @typedef {{
- *   title: string, button: string, about?: string,
+ *   title: string, button: string, about?: string, nextView?: string,
  *   field?: { label: string, type: string, value: string },
  *   command: (value: string) => string,
  *   plan?: (value: string) => Promise<Response>,
@@ -70,6 +70,11 @@ const changes = {
     title: `Stop ${of.job}`, button: 'Stop', about: `Stops all tasks${of.schedule ? ' and pauses the schedule' : ''}. The job is kept and can be started again.`,
     command: () => `orch stop ${of.job}`, act: () => send('POST', `v1/jobs/${of.job}/stop`),
   }),
+  remove: (of) => ({
+    title: `Remove ${of.job}`, button: 'Remove', nextView: './',
+    about: 'Stops all tasks and removes the job. This cannot be undone. Its volumes and host directories are kept.',
+    command: () => `orch rm ${of.job}`, act: () => send('DELETE', 'v1/jobs/' + of.job),
+  }),
   'restart-project': (of) => changeProject(of.project || '', 'restart', 'Restart',
     'Tasks are replaced a few at a time. Stopped jobs are started, and batch jobs run now.'),
   'stop-project': (of) => changeProject(of.project || '', 'stop', 'Stop', 'Stops all tasks. The jobs are kept and can be started again.'),
@@ -119,6 +124,13 @@ async function changeProject(project, verb, button, effect) {
 /** Writes a word for a shell. @param {string} word */
 const quote = (word) => /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
+/** Returns the warnings of a dry run about tasks that would not get their newest data. @param {any} job @returns {string[]} */
+function dataWarnings(job) {
+  /** @type {any[]} */
+  const effects = job.plan?.data || [];
+  return effects.filter((d) => d.effect === 'other' || d.effect === 'barred').map((d) => d.detail + (d.hint ? ': ' + d.hint : ''));
+}
+
 /** Says what a dry run has found. @param {any} job @returns {string[]} */
 function tellPlan(job) {
   const slots = job.plan?.slots || [], kept = slots.filter((/** @type {any} */ s) => s.action === 'keep').length;
@@ -130,6 +142,7 @@ function tellPlan(job) {
     return (s.from === s.node ? `${s.task} is replaced on ${to}` : `${s.task} moves from ${s.from_name} to ${to}`) + why;
   });
   if (kept) told.push(told.length ? `${kept} of ${slots.length} unchanged` : 'Nothing changes.');
+  told.unshift(...dataWarnings(job).map((text) => 'Warning: ' + text));
   return told.length ? told : ['Nothing changes.'];
 }
 
@@ -169,7 +182,7 @@ function confirmChange(c) {
     problem.textContent = '';
     if (!c.plan) return;
     plan.replaceChildren(element('li', 'Previewing changes …'));
-    const answer = await c.plan(value).catch((e) => new Response(String(e.message), { status: 599, statusText: 'the node is not responding' }));
+    const answer = await c.plan(value).catch((e) => new Response(String(e.message), { status: 599, statusText: 'the node is unreachable' }));
     const told = answer.ok ? tellPlan(await answer.json()) : [];
     const bad = answer.ok ? '' : await fault(answer);
     if (mine !== turn) return;
@@ -185,7 +198,7 @@ function confirmChange(c) {
       if (!answer.ok) throw new Error(await fault(answer));
       box.close();
       say('Done. The dashboard shows the progress.');
-      refresh(0);
+      if (c.nextView) go(c.nextView); else refresh(0);
     } catch (e) {
       problem.textContent = messageOf(e);
     }

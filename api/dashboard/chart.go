@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"cmp"
+	"fmt"
 	"html/template"
 	"maps"
 	"slices"
@@ -19,6 +20,7 @@ const (
 	maxLabelledBars = 32  // more bars get thin rows
 	maxChartedTasks = 100 // of those that the incidents hit
 	maxLaneName     = 12  // characters
+	maxAxisSeconds  = 300 // a longer axis counts minutes
 )
 
 // A repairChart shows how the tasks of an incident moved.
@@ -26,10 +28,11 @@ type repairChart struct {
 	Of        *incident // the first of the incidents
 	SVG       template.HTML
 	Height    int
-	OnlyHit   bool // the other tasks and their nodes are left out
-	Omitted   int  // how many tasks that were hit are left out too
-	IsGrowing bool // the chart ends now, so its view is renewed every second
-	IsNarrow  bool // all names of nodes are short
+	Legend    []badge // the kinds of shaded periods
+	OnlyHit   bool    // the other tasks and their nodes are left out
+	Omitted   int     // how many tasks that were hit are left out too
+	IsGrowing bool    // the chart ends now, so its view is renewed every second
+	IsNarrow  bool    // all names of nodes are short
 
 	incidents []*incident
 }
@@ -50,9 +53,15 @@ func (r *replay) chart(of *incident, colours jobColours) *repairChart {
 
 	// The margins leave space for the labels of the old bars and of the new ones.
 	length := max(1, at(r.chartEnd(related)))
-	c := lanes.Chart{From: -0.3 * length, To: 1.35 * length, Ticks: 7, TickLabel: seconds, RowHeight: 18}
+	c := lanes.Chart{From: -0.3 * length, To: 1.35 * length, Ticks: 7, RowHeight: 18}
 	out.IsGrowing = at(r.now) < c.To && length < relatedWithin.Seconds()
 	c.To = min(c.To, max(1, at(r.now)))
+
+	unit := "s"
+	if c.To > maxAxisSeconds {
+		unit, c.TickUnit = "min", 60
+	}
+	c.TickLabel = func(n float64) string { return fmt.Sprintf("%.4g %s", n, unit) }
 
 	isHit := map[taskKey]bool{}
 	for _, in := range related {
@@ -92,6 +101,7 @@ func (r *replay) chart(of *incident, colours jobColours) *repairChart {
 	}
 	c.Lanes = lanesOf(names)
 	c.Outages = r.outages(at)
+	out.Legend = legendOf(c)
 
 	svg, height := c.Draw()
 	out.SVG = template.HTML(svg) // the chart escapes its texts
@@ -146,7 +156,18 @@ func (r *replay) outages(at func(time.Time) float64) (all []lanes.Outage) {
 			all = append(all, lanes.Outage{Node: node, From: at(in.Noticed), To: at(until), Label: label, Class: "wait"})
 		}
 		if !in.Failed.IsZero() {
-			all = append(all, lanes.Outage{Node: node, From: at(in.Failed), To: at(in.Back), Label: "dead", Class: "bad"})
+			all = append(all, lanes.Outage{Node: node, From: at(in.Failed), To: at(in.Back), Label: api.NodeFailed.Word(), Class: "bad"})
+		}
+	}
+	return all
+}
+
+// legendOf returns each kind of outage that a chart shows.
+func legendOf(c lanes.Chart) (all []badge) {
+	for _, o := range c.Outages {
+		key := badge{o.Class, o.Label}
+		if o.To > c.From && o.From < c.To && !slices.Contains(all, key) {
+			all = append(all, key)
 		}
 	}
 	return all

@@ -109,7 +109,7 @@ func (c column) Class() string {
 func (c column) Word() string {
 	switch {
 	case c.Status == api.NodeFailed:
-		return "not responding"
+		return c.Status.Word()
 	case c.Silent:
 		return "silent"
 	case c.Status == api.NodeReady && c.Cordoned:

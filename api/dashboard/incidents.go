@@ -77,11 +77,7 @@ func (in *incident) Verb() string {
 	case api.EventAlarmDriver:
 		return "lost its " + in.firstLoss + " driver"
 	}
-
-	if in.IsolatedName != "" {
-		return "became unreachable"
-	}
-	return "failed"
+	return "became unreachable"
 }
 
 // RecoveryVerb says how the incident ended.

@@ -134,63 +134,67 @@ func TestIncidents(t *testing.T) {
 		},
 		"a power cut": {
 			steps: []step{silent, superseded, placed, running, dead},
-			want:  "Repaired n2 went silent at 00:00 and was declared dead after 4 s; 1 task ran again after 3 s, and no task was left down.",
+			want: "Repaired n2 went silent at 00:00 and was declared unreachable after 4 s; " +
+				"1 task ran again after 3 s, and no task was left down.",
 		},
 		"a stall": {
 			steps: []step{silent, back},
-			want:  "Repaired n2 went silent at 00:00 and returned after 1 s; 1 task came back with the node, and no task was left down.",
+			want: "Repaired n2 went silent at 00:00 and returned after 1 s; " +
+				"1 task came back with the node, and no task was left down.",
 		},
 		"a reboot": {
 			steps: []step{dead, back, {api.EventTaskRunning, n2}},
-			want:  "Repaired n2 failed at 00:00 and returned after 1 s; 1 task came back with the node, and no task was left down.",
+			want: "Repaired n2 became unreachable at 00:00 and returned after 1 s; " +
+				"1 task came back with the node, and no task was left down.",
 		},
 		"another node notices first": {
 			steps: []step{superseded, placed, running, dead},
-			want:  "Repaired n2 failed at 00:03; 1 task ran again by then, and no task was left down.",
+			want:  "Repaired n2 became unreachable at 00:03; 1 task ran again by then, and no task was left down.",
 		},
 		"the replacement is not healthy yet": {
 			steps: []step{dead, lost, placed, running}, then: func(o *outage) { o.task.Task.Health = "starting" },
-			want: "Repairing n2 failed at 00:00; shop-db.0 (starting on n3) is still down.",
+			want: "Repairing n2 became unreachable at 00:00; shop-db.0 (starting on n3) is still down.",
 		},
 		"the replacement is healthy": {
 			steps: []step{dead, lost, placed, running, {api.EventTaskHealthy, n3}},
-			want:  "Repaired n2 failed at 00:00; 1 task ran again after 4 s, and no task was left down.",
+			want:  "Repaired n2 became unreachable at 00:00; 1 task ran again after 4 s, and no task was left down.",
 		},
 		"the replacement fails": {
 			steps: []step{dead, lost, placed, {api.EventTaskFailed, n3}},
-			want:  "1 task down n2 failed at 00:00; shop-db.0 is still down.",
+			want:  "1 task down n2 became unreachable at 00:00; shop-db.0 is still down.",
 		},
 		"the second node fails too": {
 			steps: []step{dead, lost, placed, running, {api.EventNodeFailed, n3}, {api.EventTaskLost, n3}},
-			want: "1 task down n3 failed at 00:04; shop-db.0 is still down. " +
-				"Repaired n2 failed at 00:00; 1 task ran again after 3 s, and no task was left down.",
+			want: "1 task down n3 became unreachable at 00:04; shop-db.0 is still down. " +
+				"Repaired n2 became unreachable at 00:00; 1 task ran again after 3 s, and no task was left down.",
 		},
 		"a failover is pending": {
 			steps: []step{dead}, then: func(o *outage) { o.job.FailoverAfter = api.Duration(2 * time.Minute) },
-			want: "1 task down n2 failed at 00:00; shop-db.0 (earliest failover 02:00) is still down.",
+			want: "1 task down n2 became unreachable at 00:00; shop-db.0 (earliest failover 02:00) is still down.",
 		},
 		"data without a copy never fails over": {
 			steps: []step{dead}, then: func(o *outage) { o.job.FailoverAfter, o.task.Task.Home = api.Duration(time.Minute), nodeID(n2) },
-			want: "1 task down n2 failed at 00:00; shop-db.0 is still down.",
+			want: "1 task down n2 became unreachable at 00:00; shop-db.0 is still down.",
 		},
 		"a global task": {
 			steps: []step{dead, lost}, then: func(o *outage) { o.job.Type = api.GlobalJob },
-			want: "Nothing to repair n2 failed at 00:00; no task was left down.",
+			want: "Nothing to repair n2 became unreachable at 00:00; no task was left down.",
 		},
 		"a completed task": {
-			steps: []step{{api.EventTaskComplete, n2}, dead}, want: "Nothing to repair n2 failed at 00:01; no task was left down.",
+			steps: []step{{api.EventTaskComplete, n2}, dead},
+			want:  "Nothing to repair n2 became unreachable at 00:01; no task was left down.",
 		},
 		"the node is removed": {
 			steps: []step{dead, lost, {api.EventNodeLeft, n2}},
-			want:  "1 task down n2 failed at 00:00 and has been removed; shop-db.0 is still down.",
+			want:  "1 task down n2 became unreachable at 00:00 and has been removed; shop-db.0 is still down.",
 		},
 		"the events have expired": {
 			steps: []step{dead, lost}, then: func(*outage) { time.Sleep(48 * time.Hour) },
-			want: "1 task down n2 failed at 00:00; shop-db.0 is still down.",
+			want: "1 task down n2 became unreachable at 00:00; shop-db.0 is still down.",
 		},
 		"the return was missed": {
 			steps: []step{dead}, then: func(o *outage) { o.nodes[n2].Status = api.NodeReady },
-			want: "Repaired n2 failed at 00:00 and has returned; no task was left down.",
+			want: "Repaired n2 became unreachable at 00:00 and has returned; no task was left down.",
 		},
 		"a host shuts down": {
 			steps: []step{restarting, superseded, placed, running},
@@ -203,7 +207,7 @@ func TestIncidents(t *testing.T) {
 		},
 		"the job is stopped meanwhile": {
 			steps: []step{dead, back, {api.EventTaskStopped, n2}}, then: func(o *outage) { o.task.Task.Desired = "stopped" },
-			want: "Nothing to repair n2 failed at 00:00 and returned after 1 s; no task was left down.",
+			want: "Nothing to repair n2 became unreachable at 00:00 and returned after 1 s; no task was left down.",
 		},
 		"the spare is stopped before it is healthy": {
 			steps: []step{
@@ -227,7 +231,7 @@ func TestIncidents(t *testing.T) {
 		},
 		"the node dies after its engine": {
 			steps: []step{engineDown, dead, engineUp},
-			want:  "1 task down n2 lost its docker driver at 00:00 and was declared dead after 1 s; shop-db.0 is still down.",
+			want:  "1 task down n2 lost its docker driver at 00:00 and was declared unreachable after 1 s; shop-db.0 is still down.",
 		},
 		"a process needs no engine": {
 			steps: []step{engineDown}, then: func(o *outage) { o.job.Driver = "process" },
@@ -263,7 +267,7 @@ func TestRepairIsDrawn(t *testing.T) {
 		o := newOutage()
 		o.nodes[n3].Name = "<script>"
 		o.do(silent)
-		shows(t, o, "", "served by", ">n1<", "1 node is not responding.", `class="outage wait"`, "<b>silent</b>")
+		shows(t, o, "", "served by", ">n1<", "Lost contact with 1 node.", `class="outage wait"`, "<b>silent</b>")
 		o.do(superseded, placed, running)
 		shows(t, o, "", "shop-db.0 (spare)", "shop-db.0 moves from n2 to &lt;script&gt;", "<i>spare</i>")
 		o.do(dead)
@@ -292,6 +296,19 @@ func TestReclaimedTaskIsDrawnOnce(t *testing.T) {
 	})
 }
 
+func TestChartOfASlowRepair(t *testing.T) {
+	for delay, tick := range map[time.Duration]string{2 * time.Minute: ">150 s<", 10 * time.Minute: ">10 min<"} {
+		synctest.Test(t, func(t *testing.T) {
+			o := newOutage()
+			o.do(silent, dead, lost)
+			time.Sleep(delay)
+			o.do(placed, running)
+			time.Sleep(time.Minute)
+			shows(t, o, "", `"key wait">silent<`, `"key bad">unreachable<`, tick)
+		})
+	}
+}
+
 func TestUnequalRepairsAreARange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage()
@@ -307,9 +324,9 @@ func TestUnequalRepairsAreARange(t *testing.T) {
 func TestJobWithoutTasksIsDown(t *testing.T) {
 	o := newOutage()
 	o.job.Status = &api.Status{State: api.JobDegraded, Wanted: 1, Pending: 1}
-	shows(t, o, "", `"state bad">unavailable`)
+	shows(t, o, "", `"state bad">degraded, none running`)
 	o.nodes[n2].Status = api.NodeFailed
-	shows(t, o, "", `"state bad">down`)
+	shows(t, o, "", `"state bad">degraded, none running`)
 }
 
 func TestForecast(t *testing.T) {

@@ -8,6 +8,8 @@ const refreshUrgently = 200; // the same during a repair
 const repairTime = 5000; // ms after the event of a node in which its repair is expected
 const refreshAtLeast = 5000; // ms; alerts and the use of resources change without an event
 const patience = 12000; // ms that a view may take; the node itself gives up after 10 s
+const maxSilence = 4; // seconds without any response, after which the node counts as lost
+const maxLoads = 2; // concurrent refreshes; more could use up the browser's six connections, and block the health check
 
 /**
  * The session, which all tabs share. It is no cookie, since browsers send those to all ports of a machine.
@@ -20,6 +22,9 @@ const session = {
 
 /** Ends when the code in the address has become a session. */
 let signedIn = Promise.resolve();
+
+/** Seconds since the last response. They are counted, because a clock also runs while the browser is busy or asleep. */
+let silence = 0;
 
 /**
  * Sends a request to the API.
@@ -36,6 +41,7 @@ async function ask(path, options = {}) {
   const isGatewayError = answer.status === 502 || answer.status === 504;
   const isFromNode = answer.headers.has('Orch-View') || answer.headers.get('Content-Type')?.includes('problem+json');
   if (isGatewayError && !isFromNode) throw new TypeError(answer.statusText);
+  silence = 0;
   return answer;
 }
 
@@ -52,7 +58,7 @@ async function fault(answer) {
 }
 
 /** Returns what has gone wrong, for people. @param {unknown} e */
-const messageOf = (e) => e instanceof TypeError ? 'The node is not responding.' : e instanceof Error ? e.message : String(e);
+const messageOf = (e) => e instanceof TypeError ? 'The node is unreachable.' : e instanceof Error ? e.message : String(e);
 
 // ---- The document
 
@@ -163,7 +169,10 @@ function refresh(after = refreshAtMost) {
   if (due && due <= at || document.hidden) return;
   clearTimeout(timer);
   due = at;
-  timer = setTimeout(load, at - Date.now());
+  timer = setTimeout(() => {
+    due = 0;
+    if (pendingLoads < maxLoads) load(); else refresh(after);
+  }, at - Date.now());
 }
 
 async function load() {
@@ -197,7 +206,7 @@ async function load() {
       const server = $('server')?.textContent;
       show(html);
       if (isNew) arrived();
-      else if (server !== $('server')?.textContent && !$('lines')) follow(); // a proxy has switched nodes, so reopen the stream
+      else if (server !== $('server')?.textContent) follow(); // a proxy has switched nodes, so reopen the stream
     }
     sampleGraphs();
   } catch (e) {
@@ -254,8 +263,7 @@ news.onmessage = (message) => noteEvent(message.data);
 /** Refreshes the view after an event, and sooner if a node has just failed. @param {string} type */
 function noteEvent(type) {
   if (type === 'node.silent' || type === 'node.failed') urgentUntil = Date.now() + repairTime;
-  const keepsUp = pendingLoads < 2;
-  refresh(keepsUp && Date.now() < urgentUntil ? refreshUrgently : refreshAtMost);
+  refresh(Date.now() < urgentUntil ? refreshUrgently : refreshAtMost);
 }
 
 /** Reads events in one of the visible tabs, since browsers allow six connections to a host. @param {AbortSignal} signal */
@@ -321,7 +329,7 @@ function broken(e) {
   const where = $('broken');
   if (!where) return;
   const server = $('server')?.textContent || 'The node';
-  const why = e instanceof TypeError || e instanceof DOMException ? server + ' is not responding' : String(e instanceof Error ? e.message : e);
+  const why = e instanceof TypeError || e instanceof DOMException ? server + ' is unreachable' : String(e instanceof Error ? e.message : e);
   const text = `${why}. Showing the state as of ${clock.format(heard)}, and retrying every few seconds.`;
   if (where.firstChild?.textContent !== text) where.replaceChildren(text, ...suggestOthers()); // a link keeps its focus
   where.hidden = false;
@@ -336,6 +344,30 @@ function works() {
   const where = $('broken');
   if (where) where.hidden = true;
   $('live')?.setAttribute('class', 'dot on');
+}
+
+let isChecking = false, isLost = false;
+
+/** Notices a node that has lost power, and so closes no connection. Unlike a view, a health check never waits for other nodes. */
+async function checkNode() {
+  if (document.hidden || !$('broken')) return;
+  silence++;
+  if (silence >= maxSilence) {
+    isLost = true;
+    broken(new TypeError('no response'));
+  }
+  if (isChecking) return;
+
+  isChecking = true;
+  const responds = await ask('healthz', { method: 'HEAD', signal: AbortSignal.timeout(maxSilence * 1000) }).catch(() => false);
+  isChecking = false;
+
+  // The requests from before the outage may never end.
+  if (responds && isLost) {
+    isLost = false;
+    load();
+    follow();
+  }
 }
 
 // ---- Sessions
@@ -413,6 +445,7 @@ document.addEventListener('visibilitychange', () => {
   follow();
   if (!document.hidden) refresh(0);
 });
+setInterval(checkNode, 1000);
 setInterval(tellTimes, 10000);
 setInterval(tellTimes, 1000, 'time[data-countdown]');
 

@@ -105,10 +105,8 @@ func (j jobRow) Word() string {
 		return "crashing"
 	case j.Silent > 0:
 		return count(j.Silent, "task") + " silent"
-	case j.IsDown:
-		return "down"
-	case j.Status.State == api.JobDegraded && j.Status.Running == 0 && j.Type != api.BatchJob:
-		return "unavailable"
+	case j.IsDown, j.Status.State == api.JobDegraded && j.Status.Running == 0 && j.Type != api.BatchJob:
+		return string(j.Status.State) + ", none running"
 	case j.Status.State == api.JobUpdating && j.Update.Canary > 0:
 		return "canary"
 	case j.InProgress():

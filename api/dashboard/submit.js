@@ -73,7 +73,8 @@ function bidTable({ auction, slots }) {
     row.classList.toggle('won', won > 0);
     row.append(element('th', bid.node_name || bid.node), element('td', won ? 'wins ' + won : otherwise));
     if (!hasOffer) {
-      row.append(Object.assign(element('td', (bid.refusal || bid).reason, 'wide'), { colSpan: terms.length + 1 }));
+      const why = bid.reason === 'failed' ? 'unreachable' : (bid.refusal || bid).reason;
+      row.append(Object.assign(element('td', why, 'wide'), { colSpan: terms.length + 1 }));
       continue;
     }
 
@@ -104,6 +105,35 @@ function previewOf(job) {
   return parts;
 }
 
+/** Returns the job of the form as JSON. The node converts a pasted one. @param {HTMLFormElement} form */
+async function bodyOf(form) {
+  if (!form.file.value.trim()) return JSON.stringify(jobOf(form));
+  const answer = await ask(location.pathname, { method: 'POST', body: form.file.value, headers: { 'Orch-Part': 'true' } });
+  if (!answer.ok) throw new Error(await fault(answer));
+  return answer.text();
+}
+
+/** Submits a job, and returns the node's version of it. @param {string} body */
+async function postJob(body, query = '', more = {}) {
+  const headers = { 'Content-Type': 'application/json', 'Orch-Format': '6', ...more };
+  const answer = await ask('v1/jobs' + query, { method: 'POST', body, headers });
+  if (!answer.ok) throw new Error(await fault(answer));
+  return answer.json();
+}
+
+/** Reports whether to run the job of a dry run. The user decides if it would not get its newest data. @param {any} job */
+async function confirmData(job) {
+  const warnings = dataWarnings(job).map((text) => element('p', text));
+  if (!warnings.length) return true;
+
+  const { box, form } = openDialog(`Run ${job.name} without its newest data?`, 'Run anyway', ...warnings);
+  form.method = 'dialog';
+  return new Promise((decide) => {
+    form.onsubmit = () => decide(true);
+    box.addEventListener('close', () => decide(false), { once: true });
+  });
+}
+
 let edits = 0; // counts the changes of the form, which outdate a preview
 
 addEventListener('input', (e) => {
@@ -111,6 +141,9 @@ addEventListener('input', (e) => {
   if (!(form instanceof HTMLFormElement)) return;
   edits++;
   $('preview')?.replaceChildren();
+
+  // A pasted job replaces all fields.
+  form.querySelector('fieldset')?.toggleAttribute('disabled', !!form.file.value.trim());
 
   // Some fields apply only to certain types or drivers.
   const data = new FormData(form), chosen = [data.get('type'), data.get('driver')];
@@ -128,19 +161,22 @@ addEventListener('submit', async (e) => {
   const isDry = e.submitter?.getAttribute('value') !== 'run', mine = edits;
   form.setAttribute('aria-busy', 'true');
   problem.textContent = '';
+  let isSent = false;
   try {
-    const answer = await send('POST', isDry ? 'v1/jobs?dry_run=true' : 'v1/jobs', jobOf(form), { 'Orch-Format': '6' });
-    if (!answer.ok) throw new Error(await fault(answer));
-    const job = await answer.json();
-    if (!isDry) {
+    // The check before a run needs no registry.
+    const body = await bodyOf(form);
+    const planned = await postJob(body, '?dry_run=true', isDry ? {} : { 'Orch-Digest': 'keep' });
+    if (!isDry && await confirmData(planned)) {
+      isSent = true;
+      const job = await postJob(body);
       say(job.durability ? `Created ${job.name}, but too few nodes have stored it yet.` : `Created ${job.name}.`);
       go('?job=' + encodeURIComponent(job.name));
     } else if (mine === edits) {
-      preview.replaceChildren(...previewOf(job));
+      preview.replaceChildren(...previewOf(planned));
       preview.scrollIntoView({ block: 'nearest' });
     }
   } catch (error) {
-    const isUnknown = !isDry && error instanceof TypeError;
+    const isUnknown = isSent && error instanceof TypeError;
     problem.textContent = messageOf(error) + (isUnknown ? ' The job may have been created.' : '');
   }
   form.removeAttribute('aria-busy');

@@ -22,7 +22,8 @@ var functions = template.FuncMap{
 	"size": size[api.Bytes], "total": size[int64], "period": period, "short": short, "sentence": sentence, "chip": chip, "since": since,
 	"join": strings.Join, "fields": fieldList, "hundred": func(f float64) float64 { return 100 * f }, "span": span, "trouble": trouble,
 	"countdown": countdown, "arrival": arrival, "reword": wording.Current,
-	"ms": func(f float64) string { return fmt.Sprintf("%.1f ms", f) },
+	"exclusion": func(why string) string { return api.NodeStatus(why).Word() }, // the reason may be a node's status
+	"ms":        func(f float64) string { return fmt.Sprintf("%.1f ms", f) },
 }
 
 // timeLayout is how times look until the script shows them in the time zone of the reader.
@@ -91,9 +92,13 @@ func count(n int, noun string) string {
 	return strconv.Itoa(n) + " " + noun
 }
 
-// gibibytes is a number with at most one decimal.
+// gibibytes is a number with at most one decimal, or as many as it takes to tell a small amount from none.
 func gibibytes(b api.Bytes) string {
-	return strings.TrimSuffix(strconv.FormatFloat(float64(b)/(1<<30), 'f', 1, 64), ".0")
+	n := float64(b) / (1 << 30)
+	if n > 0 && n < 0.1 {
+		return fmt.Sprintf("%.1g", max(n, 0.001))
+	}
+	return strings.TrimSuffix(strconv.FormatFloat(n, 'f', 1, 64), ".0")
 }
 
 // percent returns part as a share of whole, from 0 to 100.

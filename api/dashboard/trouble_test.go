@@ -224,7 +224,7 @@ func TestRights(t *testing.T) {
 	s := crashing()
 	s.alerts[0].Dismissible = true
 	p := dashboard.New(s, unchanged)
-	const own = "dismiss restart restart-project restart-task rollback scale shell stop stop-project update"
+	const own = "dismiss remove restart restart-project restart-task rollback scale shell stop stop-project update"
 	for _, c := range []struct {
 		who     api.Token
 		buttons string

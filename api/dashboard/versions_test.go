@@ -314,7 +314,7 @@ func TestOutdatedImages(t *testing.T) {
 	shows(t, d, "", "job-shop-db", "image outdated")
 	shows(t, d, "?job=shop-db", "The tag db:3 now points to a different image", "docker.io", "<code>orch update shop-db</code>")
 	d.image = api.JobImage{Job: "shop-db", State: api.ImageUnknown, Reason: "docker.io does not answer"}
-	shows(t, d, "?job=shop-db", "Cannot check whether the image is outdated: docker.io does not answer.")
+	shows(t, d, "?job=shop-db", `title="docker.io does not answer">Cannot check for a newer image.`)
 	lacks(t, d, "", "outdated")
 }
 
@@ -350,6 +350,8 @@ func TestRuns(t *testing.T) {
 		"?logs=shop-db&amp;since=2030-01-03T01%3A59%3A59.99Z&amp;until=2030-01-04T01%3A59%3A59.99Z")
 	shows(t, d, "?logs=shop-db&since=2030-01-03T02:00:00Z", "Only the lines from",
 		`data-of="name=shop-db&amp;since=2030-01-03T02%3A00%3A00Z"`)
+	shows(t, d, "", "job-shop-db", "next run <time", "2030-01-05")
+	lacks(t, d, "", "0/0")
 	lacks(t, d, "?job=shop-db", `data-do="restart"`, "pending")
 
 	d.states[1] = "replaced"

@@ -170,6 +170,13 @@ func (s *Server) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 		s.cfg.Debug.ServeHTTP(w, r)
 		return
 	}
+	if isPaste(r) {
+		w.route, record.isHarmless = getIndex.path, true
+		if err := convertPasted(w, r, who.Token); err != nil {
+			s.refuse(w, r, err)
+		}
+		return
+	}
 	if isPage(r) {
 		w.route = getIndex.path
 		s.page.Serve(w, r)

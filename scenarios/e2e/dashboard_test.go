@@ -48,7 +48,7 @@ func TestPage(t *testing.T) {
 		testkit.Must(t, lab.KillHost(ctx, nodes[2]))
 		for _, tab := range tabs {
 			tab.show()
-			tab.await(fmt.Sprintf(`document.getElementById("node-%s").innerText.includes("not responding")`, nodes[2].ID()))
+			tab.await(fmt.Sprintf(`document.getElementById("node-%s").innerText.includes("unreachable")`, nodes[2].ID()))
 			tab.await(`document.querySelector("[id^=alert-node_away] a")?.search === "?node=n3"`)
 			tab.await(fmt.Sprintf(
 				`!document.querySelector("#node-%s [id^='task-web.']") && document.querySelectorAll("[id^='task-web.'] .chip:not(.bad)").length === 6`, nodes[2].ID()))
@@ -79,11 +79,13 @@ func TestPage(t *testing.T) {
 		tab.await(`document.querySelectorAll(".graphs .line[d*=L]").length === 2`)
 	})
 	t.Run("a form previews and runs a job", func(t *testing.T) { runFromForm(ctx, t, browser, nodes[0]) })
+	t.Run("a pasted job runs and is removed", func(t *testing.T) { pasteAndRemove(ctx, t, browser, nodes[0]) })
+	t.Run("a slow node is not lost, but a mute one is", func(t *testing.T) { loseNode(ctx, t, browser, nodes[0], nodes[1]) })
 	t.Run("a link leads on when the serving node dies", func(t *testing.T) {
 		tab := openTab(t, browser, url)
 		tab.reads("#server", "n1")
 		testkit.Must(t, lab.KillHost(ctx, nodes[0]))
-		tab.reads("#broken", "n1 is not responding")
+		tab.reads("#broken", "n1 is unreachable")
 		tab.picture("server-away")
 		tab.click("#broken a")
 		tab.reads("#server", "n2")

@@ -40,6 +40,7 @@ func runFromForm(ctx context.Context, t *testing.T, browser context.Context, n *
 	tab.click("[value=preview]")
 	tab.reads("#preview .won", n.Name)
 	tab.reads("#preview", "blog-web.0 starts on "+n.Name)
+	tab.reads("#preview", "unreachable")
 	tab.picture("form")
 	if _, err := n.Service().Job(ctx, "blog-web"); api.CodeOf(err) != api.JobNotFound {
 		t.Fatalf("after a refusal and a preview: got %v, want no job", err)
@@ -53,4 +54,54 @@ func runFromForm(ctx context.Context, t *testing.T, browser context.Context, n *
 	if !slices.Equal(job.Command, want) || job.Env["TEXT"] != nasty || job.Project() != "blog" {
 		t.Errorf("got %q with %q in project %q, want %q with the variable in blog", job.Command, job.Env, job.Project(), want)
 	}
+}
+
+// pasteAndRemove runs a job from a file, despite a warning about its data, and removes it again.
+func pasteAndRemove(ctx context.Context, t *testing.T, browser context.Context, n *lab.Node) {
+	wantJob := func(when string, want bool) {
+		t.Helper()
+		jobs, err := n.Service().Jobs(ctx)
+		testkit.Must(t, err)
+		if got := slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Name == "pasted" }); got != want {
+			t.Fatalf("%s, the job exists: got %t, want %t", when, got, want)
+		}
+	}
+
+	tab := openTab(t, browser, "http://"+n.APIAddr()+"/?run")
+	tab.fill("[name=file]", "services:\n  web:\n    image: nginx\n")
+	tab.click("[value=run]")
+	tab.reads("#refused", "orch deploy")
+	tab.picture("paste")
+	tab.fill("[name=file]", `{"name": "json", "driver": "process", "command": ["true"]}`)
+	tab.click("[value=preview]")
+	tab.reads("#preview", "json.0 starts on")
+
+	// Nodes on one host share their directories, so the warning has to be added to the dry run.
+	tab.do(`{
+		const parse = Response.prototype.json;
+		Response.prototype.json = async function () {
+			const job = await parse.call(this);
+			job.plan?.data.push({ effect: "other", detail: "the newest data of /srv is on node n2" });
+			return job;
+		};
+	}`)
+	tab.fill("[name=file]", "name: pasted\ndriver: process\ncommand: [sleep, 1000]\n")
+	tab.click("[value=run]")
+	tab.reads("dialog[open]", "the newest data of /srv")
+	tab.picture("outdated")
+	tab.click("dialog[open] [type=button]")
+	tab.reads("#preview", "Warning: the newest data")
+	wantJob("after a canceled run", false)
+	tab.click("[value=run]")
+	tab.click("dialog[open] .main")
+	tab.reads(".facts", "1 of 1")
+
+	tab.click("[data-do=remove]")
+	tab.reads("dialog[open]", "volumes and host directories are kept")
+	tab.picture("remove")
+	tab.click("dialog[open] [type=button]")
+	wantJob("after a canceled removal", true)
+	tab.press("[data-do=remove]", "orch rm pasted")
+	tab.await(`document.querySelector("#job-web") && !document.querySelector("#job-pasted")`)
+	wantJob("after the removal", false)
 }

@@ -4,11 +4,19 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"github.com/chromedp/chromedp"
+
+	"github.com/exitae337/orchestergo/api/dashboard"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
@@ -70,4 +78,68 @@ func passThrough(ctx context.Context, t *testing.T, browser context.Context, lab
 	if j, err := lab.Nodes()[0].Service().Job(ctx, "web"); err != nil || j.Generation != 2 {
 		t.Errorf("web has generation %d, %v, want 2 since it was restarted", j.Generation, err)
 	}
+}
+
+// loseNode follows logs through a proxy that first delays views, then responds to nothing, and then switches nodes. As after a power
+// loss, no connection is closed.
+func loseNode(ctx context.Context, t *testing.T, browser context.Context, first, second *lab.Node) {
+	var target atomic.Pointer[lab.Node]
+	var isSlow atomic.Bool
+	streams := make(chan *lab.Node, 100)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		n := target.Load()
+		if n == nil || isSlow.Load() && r.Header.Get(dashboard.HeaderPart) != "" {
+			<-r.Context().Done()
+			return
+		}
+		if r.URL.Path == "/v1/logs" {
+			streams <- n
+		}
+		httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: n.APIAddr()}).ServeHTTP(w, r)
+	}))
+	t.Cleanup(func() {
+		proxy.CloseClientConnections()
+		proxy.Close()
+	})
+	awaitStream := func(want *lab.Node) {
+		t.Helper()
+		for got := (*lab.Node)(nil); got != want; {
+			select {
+			case got = <-streams:
+			case <-ctx.Done():
+				t.Fatalf("the page did not read the logs from %s", want.Name)
+			}
+		}
+	}
+
+	target.Store(second)
+	tab := openTab(t, browser, proxy.URL+"/?logs=web")
+	awaitStream(second)
+	target.Store(first)
+	tab.do(`refresh(0)`)
+	awaitStream(first)
+
+	// Frequent events ask for more views than the browser has connections.
+	isSlow.Store(true)
+	tab.do(`window.began = Date.now();
+		window.busy = setInterval(noteEvent, 100, "node.silent");
+		new MutationObserver(() => { if (!$("broken").hidden) window.lostAt ??= Date.now() }).observe($("broken"), { attributes: true })`)
+	tab.await(`Date.now() - began > 6000`)
+
+	target.Store(nil)
+	tab.do(`clearInterval(busy); began = Date.now()`)
+	tab.reads("#broken", first.Name+" is unreachable")
+	delay, err := chromedp.Run(tab.ctx, chromedp.Evaluate[int]("lostAt - began"))
+	testkit.Must(t, err)
+	t.Logf("the page reported the loss after %d ms", delay)
+	if delay < 0 || delay > 5000 {
+		t.Errorf("got the report %d ms after the loss, want 0 to 5000", delay)
+	}
+	tab.await(`!document.querySelector(".seen").innerText.includes("nodes")`)
+
+	isSlow.Store(false)
+	target.Store(second)
+	awaitStream(second)
+	tab.reads("#server", second.Name)
+	tab.await(`$("broken").hidden`)
 }

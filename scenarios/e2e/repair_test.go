@@ -81,11 +81,12 @@ func TestPowerLoss(t *testing.T) {
 	tab.reads(".incidents", "ran again")
 	tab.await(`document.querySelector(".lanes .move")`)
 	tab.reads(".incidents", "db.0 (earliest failover in 5")
-	tab.reads("#job-db .state", "down")
+	tab.reads("#job-db .state", "none running")
 	tab.reads("#job-web", "6/6")
 	tab.reads(".nodes", "from "+victim.Name)
 	tab.picture("repair")
 
 	tab.resize(phone)
 	tab.await(`document.documentElement.scrollWidth <= innerWidth`)
+	tab.await(`[...document.querySelectorAll(".lanes .label")].every((box) => box.getBBox().width + 6 <= box.width.baseVal.value)`)
 }

@@ -35,7 +35,8 @@ type Chart struct {
 	From, To  float64
 	Zero      float64 // the time from which the axis counts
 	Ticks     int     // the approximate number of marks on the axis
-	TickLabel func(seconds float64) string
+	TickUnit  float64 // the seconds in a unit of the axis; 0 means 1
+	TickLabel func(units float64) string
 	RowHeight int
 
 	Lanes   []Lane
@@ -70,7 +71,7 @@ type Move struct {
 type Outage struct {
 	Node     string
 	From, To float64
-	Label    string
+	Label    string // only a tooltip, because the period may be too short for any text
 	Class    string // the CSS class that colours it
 }
 
@@ -100,8 +101,9 @@ func (c Chart) Draw() (svg string, height int) {
 	}
 
 	d.rule(height)
-	for _, tick := range Ticks(c.From-c.Zero, c.To-c.Zero, c.Ticks) {
-		x := d.x(tick + c.Zero)
+	unit := cmp.Or(c.TickUnit, 1)
+	for _, tick := range Ticks((c.From-c.Zero)/unit, (c.To-c.Zero)/unit, c.Ticks) {
+		x := d.x(tick*unit + c.Zero)
 		d.printf(`<line x1="%s" x2="%[1]s" y1="%d" y2="%d" stroke="currentColor"/>`, x, height, height+4)
 		d.printf(`<text class="tick" x="%s" y="%d" text-anchor="middle" font-size="10">%s</text>`, x, height+17, c.TickLabel(tick))
 	}
@@ -113,11 +115,11 @@ func (d *drawing) lane(lane Lane, top int) (height int) {
 	bars := d.bars[lane.Node]
 	slices.SortStableFunc(bars, func(a, b Bar) int { return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.Task, b.Task)) })
 
-	// Each bar takes the first row that is free.
+	// Each bar takes the first row that is free. A label needs a new row, because it may be longer than its bar.
 	var freeAt []float64
 	for i, bar := range bars {
 		row := slices.IndexFunc(freeAt, func(at float64) bool { return at <= bar.From })
-		if row < 0 {
+		if row < 0 || bar.Label != "" {
 			row = len(freeAt)
 			freeAt = append(freeAt, 0)
 		}
@@ -131,8 +133,7 @@ func (d *drawing) lane(lane Lane, top int) (height int) {
 	for _, o := range d.Outages {
 		if o.Node == lane.Node && o.To > d.From && o.From < d.To {
 			d.beginBox("outage "+o.Class, o.From, o.To, top+1, height-1, lane.Name+": "+o.Label)
-			d.printf(`<rect width="100%%" height="100%%" fill-opacity="0.12"/><rect width="1.5" height="100%%"/>`)
-			d.printf(`<text x="50%%" y="%d" text-anchor="middle">%s</text></svg>`, height/2+3, o.Label)
+			d.printf(`<rect width="100%%" height="100%%" fill-opacity="0.12"/><rect width="1.5" height="100%%"/></svg>`)
 		}
 	}
 	for _, bar := range bars {
@@ -156,14 +157,15 @@ func (d *drawing) bar(bar Bar) {
 	d.printf(`<rect class="%s" x="%s" y="%d" width="%s" height="%d" fill="%s"><title>%s</title></rect>`,
 		class, d.x(started), bar.top, d.width(started, bar.To), height, bar.Colour, bar.Title)
 
-	// The label begins in the longer of the two parts.
-	if bar.Label != "" {
-		from := started
-		if d.width(bar.From, started) > d.width(started, bar.To) {
-			from = bar.From
-		}
-		d.beginBox("label", from, bar.To, bar.top, height, bar.Title)
+	// The label extends to the side that has more space.
+	switch {
+	case bar.Label == "":
+	case d.width(bar.From, d.To) >= d.width(d.From, bar.To):
+		d.beginBox("label", bar.From, d.To, bar.top, height, bar.Title)
 		d.printf(`<text x="6" y="%d">%s</text></svg>`, height/2+4, bar.Label)
+	default:
+		d.beginBox("label", d.From, bar.To, bar.top, height, bar.Title)
+		d.printf(`<text x="100%%" dx="-6" y="%d" text-anchor="end">%s</text></svg>`, height/2+4, bar.Label)
 	}
 }
 

@@ -1,0 +1,37 @@
+package rest
+
+import (
+	"net/http"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/dashboard"
+	"github.com/exitae337/orchestergo/api/jobfile"
+)
+
+// maxPasted limits a pasted job, in bytes. Parsing YAML takes far more memory than its text.
+const maxPasted = 64 << 10
+
+// isPaste reports whether r has a job that was pasted into the dashboard's form. Such requests are not part of the API.
+func isPaste(r *http.Request) bool {
+	return r.URL.Path == "/" && r.Method == http.MethodPost && r.Header.Get(dashboard.HeaderPart) != ""
+}
+
+// convertPasted responds with a pasted job as JSON, which the dashboard then submits like any other client.
+func convertPasted(w http.ResponseWriter, r *http.Request, who api.Token) error {
+	if who.Role == api.ReadRole {
+		return who.Refuse("running jobs")
+	}
+	text, err := readBody(w, r)
+	if err != nil {
+		return err
+	}
+	if len(text) > maxPasted {
+		return api.Errorf(api.TooLarge, "a pasted job is limited to %s", api.Bytes(maxPasted)).WithHint("use orch run -f FILE")
+	}
+
+	converted, err := jobfile.ToJSON(text)
+	if err != nil {
+		return api.Errorf(api.BadRequest, "cannot read the job: %s", err)
+	}
+	return writeText(w, string(converted))
+}
