@@ -55,7 +55,7 @@ func TestDockerRestoreFromRestic(t *testing.T) {
 	a.shows(ctx, "orch volume ls", `copy, \d+s old`)
 
 	a.must(`cd /var/lib && echo swordfish >restic.password && env $(cat restic.env) restic init --no-cache --password-file restic.password`)
-	a.must("set -e; cd /var/lib\n" + recipe(t, "volumes.md", "Backups", 1))
+	a.must("set -e; cd /var/lib\n" + recipe(t, "backup.md", "Back up a volume", 1))
 	a.shows(ctx, "orch logs backup", `snapshot \w+ saved`)
 	a.must("cd /var/lib && " + recipe(t, "backup.md", "Back up the cluster", 1))
 	file := a.types(ctx, "base64 /var/lib/cluster.orch").stdout

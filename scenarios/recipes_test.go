@@ -11,7 +11,9 @@ import (
 )
 
 // recipePages are the pages of the manual that people follow when machines or data are at stake.
-var recipePages = []string{"api.md", "install.md", "backup.md", "recovery.md", "volumes.md"}
+var recipePages = []string{
+	"api.md", "install.md", "backup.md", "recovery.md", "volumes.md", "moving-data.md", "replication.md", "restore.md",
+}
 
 // recipe returns a block of commands from a page of the manual: the nth below that heading, counted from 1. Its arguments have to be
 // literals, so that TestEachRecipeIsRun finds the call.

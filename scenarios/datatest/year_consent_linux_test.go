@@ -78,7 +78,7 @@ func (y *year) groupOf(c *call) []*data {
 	return group
 }
 
-// noteMove notes what a person has accepted for d, which lay on home, by a move. These are the recipes of volumes.md. A move
+// noteMove notes what a person has accepted for d, which lay on home, by a move. These are the recipes of the manual. A move
 // between healthy machines accepts nothing.
 func (y *year) noteMove(c *call, d *data, home *machine, byHand bool) {
 	plain := c.before.home(d.volume) == "" && filepath.IsAbs(d.key)
