@@ -73,7 +73,7 @@ func newArea(prefixes, tests string) area {
 
 // areas name few and short tests, so that make preflight stays within 15 minutes for a change of several areas. CI runs all others.
 var areas = []area{
-	newArea("README.md", "TestReadme"),
+	newArea("README.md scenarios/examples/", "TestReadme"),
 	newArea(".github/docs/api.md", "TestAPIPage"),
 	newArea("api/ .github/docs/commands.md", "TestCommandsStay TestDocumentStays TestGoClientStays TestRequests"),
 	newArea("api/dashboard/", "TestPage"),
