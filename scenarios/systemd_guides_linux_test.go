@@ -89,16 +89,14 @@ func runWorkflow(t *testing.T, m *systemdtest.Machine, repository string) {
 	m.Must(t, "sudo -iu guest env -u SUDO_USER USER=ci bash /tmp/workflow")
 }
 
-// TestGuideToAClusterAtHome follows home.md. The laptop has the repository of restic, and stands in for ntfy.
+// TestGuideToAClusterAtHome follows home.md. The laptop stands in for ntfy.
 func TestGuideToAClusterAtHome(t *testing.T) {
 	idle := parallelLong(t)
 	f := bootFleet(t, systemdtest.New(t))
 	const address = "10.77.0.50"
 	f.onAll(t, imageOfTiny("wiki:1", "count /data/starts site 3000"))
-	f.onAll(t, resticImage)
 	f.onAll(t, "echo "+f.laptop.Addr+" ntfy.test >>/etc/hosts")
 	f.laptop.Must(t, "echo "+address+" wiki.lan >>/etc/hosts")
-	serveIn(t, f.laptop.NetworkNamespace(), ":8000", &repository{})
 	messages := make(chan string, 100)
 	serveIn(t, f.laptop.NetworkNamespace(), ":80", http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // a part would lack what the test awaits
