@@ -49,6 +49,9 @@ var (
 	exitCode = regexp.MustCompile(`^ {2}(\d+) +\S`)
 )
 
+// sharedFlag matches a flag in a line that refers to another command for its description: "As in [orch ps](#orch-ps): `-q/--quiet`".
+var sharedFlag = regexp.MustCompile("`(?:(-\\w)/)?(--[a-z-]+)")
+
 // words returns all commands, flags and exit codes of a commands.md: "orch run", "orch run -d".
 func words(page []byte) map[string]bool {
 	out, command := map[string]bool{}, ""
@@ -57,12 +60,18 @@ func words(page []byte) map[string]bool {
 			command = m[1]
 			out[command] = true
 		}
-		if m := flag.FindStringSubmatch(line); m != nil {
+
+		pattern := flag
+		if strings.HasPrefix(line, "As in [orch") {
+			pattern = sharedFlag
+		}
+		for _, m := range pattern.FindAllStringSubmatch(line, -1) {
 			out[command+" "+m[2]] = true
 			if m[1] != "" {
 				out[command+" "+m[1]] = true
 			}
 		}
+
 		if m := exitCode.FindStringSubmatch(line); m != nil && command == "orch exit-codes" {
 			out["exit code "+m[1]] = true
 		}

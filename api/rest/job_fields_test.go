@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -24,7 +25,6 @@ These are the fields of a job's JSON, as you [submit it to the API](api.md#submi
 
 - A *duration* is a string such as "90s", "1h30m" or "1d". A plain number means seconds.
 - A *size* is a number of bytes, or a string such as "64MiB".
-- Descriptions use the Go names of fields: StopTimeout is stop_timeout.
 `
 
 // TestJobFieldsPage checks that the reference of a job's fields matches the OpenAPI schema.
@@ -83,7 +83,7 @@ func (r *fieldReference) section(t *testing.T, name string) string {
 	schema := r.Schemas[name]
 
 	var text strings.Builder
-	fmt.Fprintf(&text, "\n## %s\n\n%s\n\n", strings.TrimSuffix(name, "Spec"), markdownText.Replace(schema.Description))
+	fmt.Fprintf(&text, "\n## %s\n\n%s\n\n", strings.TrimSuffix(name, "Spec"), markdownText.Replace(r.jsonNames(name, schema.Description)))
 	text.WriteString("| Field | Type | Description |\n|---|---|---|\n")
 
 	var readOnly []string
@@ -100,8 +100,14 @@ func (r *fieldReference) section(t *testing.T, name string) string {
 		if about == "" {
 			t.Fatalf("%s.%s has no description: add a comment to the field", name, key)
 		}
+
+		// A Go comment starts with the name of its field or type.
+		subject := commentSubject.FindStringSubmatch(about)
+		if subject != nil && (isGoName(subject[1], key) || subject[1] == field.target()) {
+			about = "`" + key + "`" + strings.TrimPrefix(about, subject[1])
+		}
 		about = strings.ToUpper(about[:1]) + strings.TrimSuffix(about[1:], ".") + "."
-		about = markdownText.Replace(about)
+		about = markdownText.Replace(r.jsonNames(name, about))
 
 		if slices.Contains(schema.Required, key) {
 			about += " **Required.**"
@@ -116,6 +122,38 @@ func (r *fieldReference) section(t *testing.T, name string) string {
 		fmt.Fprintf(&text, "\nThe cluster sets these fields, and ignores them in a request: %s.\n", strings.Join(readOnly, ", "))
 	}
 	return text.String()
+}
+
+var (
+	// commentSubject matches a first word that a verb follows, as in "Labels are" but not in "Labels for".
+	commentSubject = regexp.MustCompile(`^(\w+) (?:\w+s|are) `)
+
+	// fieldMention matches Job.Field, or a capitalized word inside a sentence. Acronyms such as TLS usually do not mean the field.
+	fieldMention = regexp.MustCompile(`(Job\.|\b |, )((?:Job\.)?[A-Z][a-z]\w*)`)
+)
+
+// isGoName reports whether word is the Go name of the field with the given JSON key.
+func isGoName(word, key string) bool {
+	return strings.EqualFold(word, strings.ReplaceAll(key, "_", ""))
+}
+
+// jsonNames replaces the Go names of fields with their JSON keys, in a text about the named schema.
+func (r *fieldReference) jsonNames(name, text string) string {
+	return fieldMention.ReplaceAllStringFunc(text, func(mention string) string {
+		qualified := strings.TrimLeft(mention, ", ")
+		word, isOfJob := strings.CutPrefix(qualified, "Job.")
+		schema := r.Schemas[name]
+		if isOfJob {
+			schema = r.Schemas["JobSpec"]
+		}
+
+		for key := range schema.Properties {
+			if isGoName(word, key) {
+				return strings.TrimSuffix(mention, qualified) + "`" + key + "`"
+			}
+		}
+		return mention
+	})
 }
 
 // typeOf describes the type of a field. An object becomes a link, and is added to the sections.

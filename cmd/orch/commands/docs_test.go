@@ -2,6 +2,9 @@ package commands_test
 
 import (
 	"fmt"
+	"maps"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,28 +27,83 @@ func TestDocs(t *testing.T) {
 
 // commandsPage is the help of each command and topic. It is the same on every machine.
 func commandsPage(root *cobra.Command) string {
+	sections := helpSections(root)
+
+	// The best-known commands are visited first, so that they own the flags that they share with others.
+	owners := flagOwners{}
+	for _, s := range sections {
+		if s.command == "orch ps" || s.command == "orch run" {
+			owners.fold(s)
+		}
+	}
+
 	var b strings.Builder
 	b.WriteString("# The commands of orch\n\nThis page is generated from `orch help` by `make docs`.\n")
-	describe(&b, root)
+	b.WriteString("A flag that several commands share is described once, and the other commands link to it.\n")
+	for _, s := range sections {
+		text, shared := owners.fold(s)
+		fmt.Fprintf(&b, "\n## %s\n\n```\n%s\n```\n", s.command, text)
+
+		// TestCommandsStay in .ci/promises reads these lines.
+		for _, owner := range slices.Sorted(maps.Keys(shared)) {
+			fmt.Fprintf(&b, "\nAs in [%s](#%s): %s\n", owner, strings.ReplaceAll(owner, " ", "-"), strings.Join(shared[owner], ", "))
+		}
+	}
 	return b.String()
 }
 
-func describe(b *strings.Builder, cmd *cobra.Command) {
+// helpSection is the help text of one command or topic.
+type helpSection struct{ command, text string }
+
+// helpSections returns the help of cmd and of all commands below it.
+func helpSections(cmd *cobra.Command) []helpSection {
 	if cmd.Hidden || cmd.Parent() != nil && cmd.Parent().Name() == "completion" {
-		return
+		return nil
 	}
+
 	for flag, value := range map[string]string{"name": "the host's", "data-dir": "/var/lib/orch"} {
 		if f := cmd.Flags().Lookup(flag); f != nil && f.DefValue != "" {
 			f.DefValue = value
 		}
 	}
 	cmd.InitDefaultHelpFlag()
+	cmd.Flags().Lookup("help").Usage = "show the command's help" // the default names the command, so it could not be shared
+
 	text := commands.HelpText(cmd, 110, true)
 	if cmd.HasParent() { // said once is enough
 		text, _, _ = strings.Cut(text, "\nFlags of all commands:")
 	}
-	fmt.Fprintf(b, "\n## %s\n\n```\n%s\n```\n", cmd.CommandPath(), strings.TrimSpace(text))
+
+	sections := []helpSection{{cmd.CommandPath(), strings.TrimSpace(text)}}
 	for _, c := range cmd.Commands() {
-		describe(b, c)
+		sections = append(sections, helpSections(c)...)
 	}
+	return sections
+}
+
+var (
+	flagLine   = regexp.MustCompile(`(?m)^ {2}(-\w, | {4})(--[a-z0-9-]+).*\n(?: {8,}.*\n)*`) // with the lines of a wrapped description
+	emptyGroup = regexp.MustCompile(`(?m)^[\w, ]*[Ff]lags:\n\n`)
+)
+
+// flagOwners maps a flag's line of help, without its padding, to the command under which the page shows that line.
+type flagOwners map[string]string
+
+// fold removes the flags that other commands own from a section, and returns their names by owner. The section owns its remaining flags.
+func (o flagOwners) fold(s helpSection) (text string, shared map[string][]string) {
+	shared = map[string][]string{}
+	text = flagLine.ReplaceAllStringFunc(s.text+"\n\n", func(line string) string {
+		key := strings.Join(strings.Fields(line), " ")
+		owner := o[key]
+		if owner == "" || owner == s.command {
+			o[key] = s.command
+			return line
+		}
+
+		match := flagLine.FindStringSubmatch(line)
+		short := strings.ReplaceAll(strings.TrimSpace(match[1]), ",", "/")
+		shared[owner] = append(shared[owner], "`"+short+match[2]+"`")
+		return ""
+	})
+	return strings.TrimSpace(emptyGroup.ReplaceAllString(text, "")), shared
 }
