@@ -23,6 +23,7 @@ func TestToJSON(t *testing.T) {
 		"# a job\n---\nname: web\n---\n":          `{"name":"web"}`,
 		"\ufeffcommand:\r\n- |\r\n  a\r\n  b\r\n": `{"command":["a\nb\n"]}`,
 		"{name: web}":      `{"name":"web"}`,
+		"replicas: 2.0":    `{"replicas":2}`,
 		`{ "name": web, }`: `{ "name": web, }`,
 		"null":             "null",
 	} {
@@ -45,7 +46,7 @@ func TestErrors(t *testing.T) {
 		"ports:\n- target: 1\n- target: x": "line 3: ports/1/target: must be an integer",
 		"labels:\n  a/b:\n":                "line 2: labels/a~1b: must be a string, not null",
 		"replicas: '2'":                    "line 1: replicas: must be an integer",
-		"replicas: 1e3":                    "line 1: replicas: must be an integer",
+		"replicas: 1.5":                    "line 1: replicas: must be an integer",
 		"replicas: .inf":                   "line 1: replicas: must be an integer",
 		"read_only: no":                    "line 1: read_only: must be true or false",
 		"env:\n  A: !pass word":            "line 2: a value that starts with ! must be quoted",
