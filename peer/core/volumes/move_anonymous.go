@@ -94,7 +94,7 @@ func checkAnonymousMove(w *world.World, key record.SlotKey, set *record.Anonymou
 func DescribeAnonymousMove(w *world.World, key record.SlotKey, target api.NodeID) string {
 	job := w.Job(key.Job).VersionForSlot(key.Slot)
 	set := w.MountedAnonymous(job, key)
-	if set == nil || target == "" || set.Node == target {
+	if set == nil || target == "" || set.Node == target || sameEngine(w, set.Node, target) && w.Node(set.Node).Up() {
 		return ""
 	}
 
