@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // A Contest is a DNS name that a job gains, and by which a client already reaches a job of another project.
@@ -76,7 +77,7 @@ func (c *Cluster) holdersOf(name, except string) (holders []Job) {
 	for _, job := range c.Jobs {
 		spec := job.current()
 		switch {
-		case job.Gone || spec.Name == except || spec.Type == api.BatchJob:
+		case job.Gone || spec.Name == except || record.LifecycleOf(spec).Batch:
 		case answersTo(spec, name):
 			holders = append(holders, job)
 		case spec.Name != spec.NameInProject() && slices.Contains(jobNames, spec.Name):
@@ -111,7 +112,7 @@ func compareAges(a, b Job) int {
 
 // answersTo reports whether the job is a service with that service name, alias or host name.
 func answersTo(job *api.Job, name string) bool {
-	return name != "" && job.Type != api.BatchJob && (slices.Contains(dnsNames(job), name) || strings.EqualFold(job.Hostname, name))
+	return name != "" && !record.LifecycleOf(job).Batch && (slices.Contains(dnsNames(job), name) || strings.EqualFold(job.Hostname, name))
 }
 
 // sharedNetwork returns a network of both jobs, or "".
