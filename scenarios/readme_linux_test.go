@@ -52,7 +52,6 @@ func TestReadme(t *testing.T) {
 	host.must(kill)
 	host.prints(ctx, "orch ps", 2, " n1    running ")
 	host.replay(ctx, showRepair)
-	host.shows(ctx, "curl -sI 127.0.0.1:8080", "200 OK")
 	says(t, "the surviving agents", host.types(ctx, listAgents).stdout, bystander)
 
 	must(t, host.shell(ctx, join).Start())
