@@ -119,7 +119,7 @@ func explain(p endpoint, err error) string {
 func whyClosed(err error) string {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return "already in use by another program"
+		return "already in use by another program or container, or by another orch node on the same host"
 	case errors.Is(err, syscall.EACCES):
 		return "ports below 1024 require the agent to run as root or with CAP_NET_BIND_SERVICE"
 	}

@@ -58,9 +58,8 @@ func (m *Mesh) Closed(ports []api.Port) map[int]string {
 			_ = l.Close() // nobody has used it
 		case m.mayInherit(err):
 		case errors.Is(err, syscall.EADDRINUSE):
-			out[port.Published] = fmt.Sprintf("already in use by another program or container, perhaps a job with -p. "+
-				"To find it, run ss -ltnp 'sport = %d' or docker ps on that host. "+
-				"The port opens automatically once it is free; or give the service another port", port.Published)
+			out[port.Published] = fmt.Sprintf("%s. To find it, run ss -ltnp 'sport = %d' on that host, or docker ps for a job with -p. "+
+				"The port opens automatically once it is free; or give the service another port", whyClosed(err), port.Published)
 		default:
 			out[port.Published] = whyClosed(err)
 		}

@@ -28,6 +28,9 @@ func TestClosed(t *testing.T) {
 		if !slices.Equal(slices.Collect(maps.Keys(got)), []int{taken}) || !strings.Contains(got[taken], "another program") {
 			t.Errorf("%s: got %v, want that another program has port %d", what, got, taken)
 		}
+		if !strings.Contains(got[taken], "or by another orch node on the same host") {
+			t.Errorf("%s: got %q, want another node named as a possible holder", what, got[taken])
+		}
 	}
 	testkit.Must(t, other.Close())
 	if got := n.Closed(ports); len(got) > 0 {
