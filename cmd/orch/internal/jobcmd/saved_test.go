@@ -96,3 +96,38 @@ func TestJobFileMistakes(t *testing.T) {
 		t.Errorf("got %s, want no hint for a file that does not exist", got)
 	}
 }
+
+func TestInvalidJobFileNamesLines(t *testing.T) {
+	t.Chdir(t.TempDir())
+	testkit.Write(t, "bad.yaml", "name: web\nimage: nginx\npull: sometimes\n")
+	testkit.Write(t, "port.yaml", "image: nginx\nports:\n  - published: 80\n    target: 70000\n")
+	testkit.Write(t, "good.yaml", "name: web\nimage: nginx\npull: never\n")
+	testkit.Write(t, "bad.json", `{"name": "web", "image": "nginx", "pull": "sometimes"}`)
+	run := func(args string) []string { return strings.Fields("run -f " + args) }
+	f := clitest.NewCluster(nil)
+
+	for args, want := range map[string]string{
+		"bad.yaml":               "bad.yaml: line 3 for pull",
+		"bad.yaml --name a/b":    "bad.yaml: line 3 for pull",
+		"port.yaml":              "port.yaml: line 4 for ports/0/target",
+		"bad.yaml --pull often":  "",
+		"good.yaml --pull often": "",
+		"bad.json":               "",
+	} {
+		printed := clitest.Orch(f, run(args)...).Want(t, exit.Usage, "the job is not valid").Err
+		_, got, _ := strings.Cut(printed, " (see ")
+		got, _, _ = strings.Cut(got, ")")
+		if got != want {
+			t.Errorf("%s: got %s, want the location %q", args, printed, want)
+		}
+	}
+
+	got, want := clitest.Orch(f, run("bad.yaml -o json")...), clitest.Orch(f, run("bad.json -o json")...)
+	if got.Out+got.Err != want.Out+want.Err {
+		t.Errorf("as JSON: got %s, want %s", got.Text(), want.Text())
+	}
+
+	clitest.Orch(f, run("bad.yaml --rm")...).Want(t, exit.NoExec, "bad.yaml: line 3 for pull")
+	clitest.Orch(f, run("good.yaml --update-max-failure-ratio NaN")...).Want(t, exit.Usage, "the job is not valid")
+	clitest.Orch(f, run("bad.yaml -d --pull never")...).Want(t, exit.Done)
+}

@@ -69,7 +69,7 @@ func (r *Run) Do(ctx context.Context) error {
 
 	job.StdinOpen = job.StdinOpen || r.Stdin || r.TTY
 	job.TTY = job.TTY || r.TTY
-	if err := job.Validate(); err != nil {
+	if err := r.Spec.Validate(job); err != nil {
 		return fmt.Errorf("cannot run %s: %w", output.Shorten(job.Name, 80), err)
 	}
 	if job.Driver == "docker" && r.WordsWarning != "" {

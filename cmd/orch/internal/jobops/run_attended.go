@@ -37,7 +37,7 @@ func (r *Run) attend(ctx context.Context, job api.Job) error {
 		return exit.Usagef("-i, -t and --rm require a container; to follow the output of a process, run: orch logs -f JOB")
 	}
 
-	if err := job.Validate(); err != nil {
+	if err := r.Spec.Validate(job); err != nil {
 		return fmt.Errorf("cannot run %s: %w", output.Shorten(job.Name, 80), err)
 	}
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/jobfile"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
@@ -26,6 +27,8 @@ type Flags struct {
 	values    map[string]any    // a pointer to the value of each flag, by its long name
 	fromFiles map[string]string // the variables of --env-file, once the files are read
 	warnings  []string          // what Warnings returns
+	file      jobfile.File      // the file of -f, once it is read
+	fileName  string            // its name in messages
 }
 
 // A Definition describes a flag to the parser of a command line.
