@@ -45,7 +45,8 @@ func Printer(env *console.Env) output.Printer[api.Job] {
 			{Head: "CPUS", Key: "cpus", Wide: true, Cell: func(j api.Job) string { return j.Resources.CPUs.String() }},
 			{Head: "MEMORY", Key: "memory", Wide: true, Cell: func(j api.Job) string { return j.Resources.Memory.String() },
 				Value: func(j api.Job) string { return InBytes(j.Resources.Memory) }},
-			{Head: "PORTS", Key: "ports", Wide: true, Cell: func(j api.Job) string { return cmp.Or(PortsText(j.Ports), "-") }},
+			{Head: "PORTS", Key: "ports", Wide: true, Cell: func(j api.Job) string { return cmp.Or(PortsCell(j.Ports), "-") },
+				Value: func(j api.Job) string { return PortsText(j.Ports) }},
 			{Head: "COORDINATOR", Key: "coordinator", Wide: true,
 				Cell:  func(j api.Job) string { return cmp.Or(j.Coordinator.Short(), "-") },
 				Value: func(j api.Job) string { return string(j.Coordinator) }},
@@ -119,6 +120,17 @@ func StatusText(job api.Job) string {
 		text += ": " + s.Reason
 	}
 	return text + " (orch explain " + job.Name + ")"
+}
+
+// PortsCell is [PortsText] for tables: an ingress port with an address has no "*:" before it. CSV keeps the prefix for scripts.
+func PortsCell(ports []api.Port) string {
+	return strings.Join(output.Texts(ports, func(p api.Port) string {
+		text := PortsText([]api.Port{p})
+		if p.HostIP != "" {
+			return strings.TrimPrefix(text, "*:")
+		}
+		return text
+	}), ", ")
 }
 
 // PortsText formats published ports as docker does: "80->80/tcp" or "127.0.0.1:80->80/tcp". An ingress port, which is open on every

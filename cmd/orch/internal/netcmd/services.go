@@ -75,7 +75,8 @@ func servicePrinter() output.Printer[api.NamedService] {
 			{Head: "SERVICE", Key: "name", Cell: func(s api.NamedService) string { return s.Name }},
 			{Head: "PROJECT", Key: "project", Cell: project},
 			{Head: "JOB", Key: "job", Wide: true, Cell: func(s api.NamedService) string { return s.Job }},
-			{Head: "PORTS", Key: "ports", Cell: func(s api.NamedService) string { return cmp.Or(openPorts(s), "-") }},
+			{Head: "PORTS", Key: "ports", Cell: func(s api.NamedService) string { return cmp.Or(openPorts(s, jobview.PortsCell), "-") },
+				Value: func(s api.NamedService) string { return openPorts(s, jobview.PortsText) }},
 			{Head: "READY", Cell: func(s api.NamedService) string { return fmt.Sprintf("%d/%d", len(ready(s)), len(s.Tasks)) }},
 			{Key: "ready", Cell: func(s api.NamedService) string { return strconv.Itoa(len(ready(s))) }},
 			{Key: "tasks", Cell: func(s api.NamedService) string { return strconv.Itoa(len(s.Tasks)) }},
@@ -99,13 +100,13 @@ func serviceReason(s api.NamedService) string {
 
 // openPorts returns the PORTS cell of orch services: the ports of the service, and then its ingress ports, as in "8080, 53/udp,
 // *:80->8080/tcp".
-func openPorts(s api.NamedService) string {
+func openPorts(s api.NamedService, formatIngress func([]api.Port) string) string {
 	parts := output.Texts(s.Ports, strconv.Itoa)
 	for _, p := range s.UDPPorts {
 		parts = append(parts, strconv.Itoa(p)+"/udp")
 	}
 	if len(s.Ingress) > 0 {
-		parts = append(parts, jobview.PortsText(s.Ingress))
+		parts = append(parts, formatIngress(s.Ingress))
 	}
 	return strings.Join(parts, ", ")
 }
