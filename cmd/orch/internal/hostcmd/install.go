@@ -42,9 +42,10 @@ func NewInstallCommand(env *console.Env, version api.Version) *cobra.Command {
 		Long: `The hosts need Linux, systemd and Docker. The command
 uses your ssh client, and must log in as root or as a user with passwordless sudo.
 
-The hosts join the cluster selected by --api, ORCH_API or a context, or else the local host's
-cluster. If there is no such cluster, they join the first host, which creates a cluster unless
-it is already a node.
+The hosts join the cluster selected by --api, ORCH_API, --context, ORCH_CONTEXT or
+orch context use, or else the local host's cluster. Otherwise they join the first host, which
+creates a cluster unless it is already a node. A context that became the default automatically
+is ignored: to add hosts to its cluster, list one of its nodes first.
 
 Details:
 If the cluster's address is not ssh://USER@HOST, the local host or one of

@@ -22,8 +22,9 @@ func NewHistoryCommand(env *console.Env) *cobra.Command {
 		Use:   "history JOB",
 		Short: "List the versions of a job, or the releases of a project",
 		Long: `List the versions of a job, newest first: the current version, the previous one, and up to
-16 more that the queried node has seen. The history survives node restarts, and is deleted
-when the job is removed.
+16 more that the queried node has seen. The history survives node restarts. Removing a job
+deletes its history from disk, but a new job with the same name still lists the old versions
+until the node restarts.
 
 BY shows the node that accepted the change, or TOKEN@NODE if the change was made with a
 named token (see orch api-token).

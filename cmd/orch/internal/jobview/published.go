@@ -39,8 +39,13 @@ func (w Write) publishedPorts(ctx context.Context, c console.Client) {
 				continue
 			}
 			host, _, _ := net.SplitHostPort(nodes[i].Address)
-			address := net.JoinHostPort(cmp.Or(port.HostIP, host), strconv.Itoa(port.Published))
-			w.Report.Notef("%s is published at %s%s (node %s)", job.Name, schemes[port.Target], address, nodes[i].Name)
+			host = cmp.Or(port.HostIP, host)
+			where := "node " + nodes[i].Name
+			if net.ParseIP(host).IsLoopback() {
+				where = "reachable only from " + where + " itself"
+			}
+			address := net.JoinHostPort(host, strconv.Itoa(port.Published))
+			w.Report.Notef("%s is published at %s%s (%s)", job.Name, schemes[port.Target], address, where)
 		}
 	}
 }

@@ -27,10 +27,12 @@ func (publisher) Services(context.Context) ([]api.NamedService, error) {
 }
 
 func TestPublishedPorts(t *testing.T) {
+	const local = " (reachable only from node a itself)\n"
 	for port, want := range map[api.Port]string{
 		{Target: 80, Published: 81, Protocol: "tcp", Mode: "ingress"}:                      "http://192.0.2.1:81 (node a)\n",
 		{Target: 5432, Published: 81, Protocol: "tcp", Mode: "ingress"}:                    "192.0.2.1:81 (node a)\n",
-		{Target: 80, Published: 81, Protocol: "tcp", Mode: "ingress", HostIP: "127.0.0.1"}: "http://127.0.0.1:81 (node a)\n",
+		{Target: 80, Published: 81, Protocol: "tcp", Mode: "ingress", HostIP: "127.0.0.1"}: "http://127.0.0.1:81" + local,
+		{Target: 80, Published: 81, Protocol: "tcp", Mode: "ingress", HostIP: "::1"}:       "http://[::1]:81" + local,
 		{Target: 443, Published: 90, Protocol: "tcp", Mode: "host"}:                        "https://[2001:db8::2]:90 (node b)\n",
 		{Target: 80, Published: 82, Protocol: "tcp", Mode: "ingress"}:                      "", // closed
 		{Target: 80, Published: 83, Protocol: "tcp", Mode: "ingress"}:                      "", // held by another job
