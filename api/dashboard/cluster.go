@@ -75,13 +75,13 @@ func (c column) UsedMemory() amount {
 
 // CPUs is how much of the CPUs is reserved.
 func (c column) CPUs() amount {
-	used := c.Capacity.CPUs - c.Free.CPUs
+	used := max(0, c.Capacity.CPUs-c.Free.CPUs)
 	return amount{used.String(), c.Capacity.CPUs.String(), percent(int64(used), int64(c.Capacity.CPUs))}
 }
 
 // Memory is how much of the memory is reserved, in GiB.
 func (c column) Memory() amount {
-	used := c.Capacity.Memory - c.Free.Memory
+	used := max(0, c.Capacity.Memory-c.Free.Memory)
 	return amount{gibibytes(used), gibibytes(c.Capacity.Memory), percent(int64(used), int64(c.Capacity.Memory))}
 }
 

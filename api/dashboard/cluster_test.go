@@ -55,7 +55,7 @@ func TestFormFollowsRights(t *testing.T) {
 
 func TestSmallReservationsAreNotZero(t *testing.T) {
 	o := newOutage()
-	for reserved, want := range map[api.Bytes]string{0: ">0 of 24<", 16 << 20: ">0.02 of 24<", 1536 << 20: ">1.5 of 24<"} {
+	for reserved, want := range map[api.Bytes]string{-1: ">0 of 24<", 0: ">0 of 24<", 16 << 20: ">0.02 of 24<", 1536 << 20: ">1.5 of 24<"} {
 		o.nodes[n2].Capacity.Memory, o.nodes[n2].Free.Memory = 24<<30, 24<<30-reserved
 		shows(t, o, "", want)
 	}

@@ -151,7 +151,7 @@ func (r *replay) assessIncidents(state snapshot) {
 
 	for _, in := range r.incidents {
 		for _, s := range in.victims {
-			in.assess(s, r.jobs[s.job], tasks[s.task], state.nodes)
+			in.assess(s, r.jobs[s.job], tasks[s.task], state)
 		}
 		slices.SortFunc(in.Down, func(a, b downTask) int { return compareNames(a.ID, b.ID) })
 
@@ -172,7 +172,7 @@ func (r *replay) assessIncidents(state snapshot) {
 
 // assess counts a victim as recovered, as down, or not at all if it needs no replacement. The job
 // and the task are nil if they no longer exist.
-func (in *incident) assess(victim *stay, job *api.Job, task *api.Task, nodes []api.Node) {
+func (in *incident) assess(victim *stay, job *api.Job, task *api.Task, state snapshot) {
 	if job != nil && job.Type == api.GlobalJob {
 		return
 	}
@@ -195,7 +195,7 @@ func (in *incident) assess(victim *stay, job *api.Job, task *api.Task, nodes []a
 		in.IsPartial = true // the task has recovered, but no event says when
 		return
 	}
-	in.Down = append(in.Down, downTask{Task: *task, IsStarting: isActive, FailoverAt: failoverTime(*job, *task, nodes)})
+	in.Down = append(in.Down, downTask{Task: *task, IsStarting: isActive, FailoverAt: failoverTime(*job, *task, state.nodes, state.volumes)})
 }
 
 // recovery returns the first stay in which the task of a victim was ready again, or nil.
@@ -213,7 +213,7 @@ func (s *stay) recovery() *stay {
 
 // failoverTime returns the earliest time at which a task of a failed node may start elsewhere. It
 // returns zero if the task is not waiting for its job's failover delay.
-func failoverTime(job api.Job, task api.Task, nodes []api.Node) time.Time {
+func failoverTime(job api.Job, task api.Task, nodes []api.Node, volumes func() []api.VolumeCopy) time.Time {
 	staysWithData := task.Home != "" && job.Copies == 0
 	neverMoves := staysWithData || job.Frozen() || job.Once() || job.Type == api.GlobalJob
 	if neverMoves || job.FailoverAfter == 0 || !task.State.Live() {
@@ -224,7 +224,21 @@ func failoverTime(job api.Job, task api.Task, nodes []api.Node) time.Time {
 	if node.Status != api.NodeFailed || node.SeenAt.IsZero() {
 		return time.Time{}
 	}
+	for _, name := range job.BindingVolumes(task.Index) {
+		if isOutOfReach(name, volumes(), nodes) {
+			return time.Time{}
+		}
+	}
 	return node.SeenAt.Add(time.Duration(job.FailoverAfter))
+}
+
+// isOutOfReach reports whether the named volume is listed, but no reachable node has the volume or a copy.
+func isOutOfReach(name string, volumes []api.VolumeCopy, nodes []api.Node) bool {
+	isListed := slices.ContainsFunc(volumes, func(v api.VolumeCopy) bool { return v.Name == name })
+	return isListed && !slices.ContainsFunc(volumes, func(v api.VolumeCopy) bool {
+		isUp := func(n api.Node) bool { return n.ID == v.Node && !column{Node: n}.Away() }
+		return v.Name == name && (v.Shared || (v.Used || v.Copy) && slices.ContainsFunc(nodes, isUp))
+	})
 }
 
 // nodeOf returns the node of a task, or the zero Node.
@@ -311,5 +325,5 @@ func (p *Page) snapshot(ctx context.Context, f *filter) (snapshot, error) {
 	}
 	tasks, err := fetch(ctx, p.service.Tasks, api.TaskFilter{})
 	tasks = slices.DeleteFunc(tasks, func(t api.Task) bool { return !f.passes(t.Job) })
-	return snapshot{now: now, nodes: nodes, jobs: f.Jobs, tasks: tasks}, err
+	return snapshot{now: now, nodes: nodes, jobs: f.Jobs, tasks: tasks, volumes: p.lazyVolumes(ctx)}, err
 }

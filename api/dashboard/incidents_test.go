@@ -121,6 +121,43 @@ func incidentsIn(page string) string {
 	return html.UnescapeString(strings.Join(strings.Fields(text), " "))
 }
 
+// withVolumes is an outage with its own list of volumes.
+type withVolumes struct {
+	*outage
+	list []api.VolumeCopy
+}
+
+func (w withVolumes) Volumes(context.Context) ([]api.VolumeCopy, error) { return w.list, nil }
+
+func TestCountdownNeedsACopy(t *testing.T) {
+	primary := api.VolumeCopy{Name: "data", Node: nodeID(n2), Used: true}
+	for name, c := range map[string]struct {
+		list []api.VolumeCopy
+		want bool
+	}{
+		"no copy":             {[]api.VolumeCopy{primary, {Name: "other", Node: nodeID(n1), Copy: true}}, false},
+		"an unreachable copy": {[]api.VolumeCopy{primary, {Name: "data", Node: nodeID(n3), Copy: true}}, false},
+		"an unused volume":    {[]api.VolumeCopy{primary, {Name: "data", Node: nodeID(n1)}}, false},
+		"a copy":              {[]api.VolumeCopy{primary, {Name: "data", Node: nodeID(n1), Copy: true}}, true},
+		"network storage":     {[]api.VolumeCopy{{Name: "data", Node: nodeID(n2), Shared: true}}, true},
+		"unknown":             {nil, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			o := newOutage()
+			o.job.Copies, o.job.FailoverAfter = 1, api.Duration(time.Minute)
+			o.job.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}
+			o.do(dead, step{api.EventNodeFailed, n3})
+
+			p := dashboard.New(withVolumes{o, c.list}, nil)
+			for _, query := range []string{"", "?job=shop-db", "?task=shop-db.0"} {
+				if got := strings.Contains(viewOf(t, p, reader, query), " data-countdown>"); got != c.want {
+					t.Errorf("%s, %q: got a countdown %t, want %t", name, query, got, c.want)
+				}
+			}
+		})
+	}
+}
+
 func TestIncidents(t *testing.T) {
 	for name, c := range map[string]struct {
 		steps []step

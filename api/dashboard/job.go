@@ -79,10 +79,11 @@ func (p *Page) job(ctx context.Context, r request) (view, error) {
 	asking.Go(func() { j.Domains = p.domainsOf(ctx, story.Job) })
 	j.Uses = p.uses(ctx, api.StatsFilter{Names: []string{name}})
 	asking.Wait()
+	volumes := p.lazyVolumes(ctx)
 	for i := range j.Tasks {
 		t := &j.Tasks[i]
 		t.noteSilence(nodes)
-		t.FailoverAt = failoverTime(story.Job, t.Task, nodes)
+		t.FailoverAt = failoverTime(story.Job, t.Task, nodes, volumes)
 		own := t.Task
 		own.Ports = slices.DeleteFunc(slices.Clone(own.Ports), api.Port.Ingress)
 		t.Use, t.Links = j.Uses.of[own.Attempt], taskPorts(own, nodes)

@@ -9,6 +9,7 @@ const repairTime = 5000; // ms after the event of a node in which its repair is 
 const refreshAtLeast = 5000; // ms; alerts and the use of resources change without an event
 const patience = 12000; // ms that a view may take; the node itself gives up after 10 s
 const maxSilence = 4; // seconds without any response, after which the node counts as lost
+const switchShownFor = 60000; // ms; longer than the other nodes take to notice a failure
 const maxLoads = 2; // concurrent refreshes; more could use up the browser's six connections, and block the health check
 
 /**
@@ -51,7 +52,7 @@ async function fault(answer) {
   try {
     const p = JSON.parse(text);
     const more = (p.errors || []).map((/** @type {{pointer: string, detail: string}} */ e) => decodeURIComponent(e.pointer.replace('#/', '')) + ' ' + e.detail);
-    return [p.detail, ...more].join('; ') + '.' + (p.hint ? ' (' + p.hint + ')' : '');
+    return [p.detail, ...more].join('; ').replace(/[^.?]$/, '$&.') + (p.hint ? ' (' + p.hint + ')' : '');
   } catch {
     return answer.status + ' ' + answer.statusText;
   }
@@ -72,7 +73,7 @@ function element(name, text, className) {
 
 /** Makes have like want, and keeps the elements that both have. @param {Element} have @param {Element} want */
 function merge(have, want) {
-  if (['live', 'state', 'newer'].includes(have.id)) return; // the script fills them in
+  if (['live', 'state', 'newer', 'switched'].includes(have.id)) return; // the script fills them in
   if (have.hasAttribute('data-keep')) return have.setAttribute('data-of', want.getAttribute('data-of') || '');
   for (const a of [...have.attributes]) if (!want.hasAttribute(a.name)) have.removeAttribute(a.name);
   for (const a of want.attributes) if (have.getAttribute(a.name) !== a.value) have.setAttribute(a.name, a.value);
@@ -205,8 +206,12 @@ async function load() {
       shown = url;
       const server = $('server')?.textContent;
       show(html);
+      const current = $('server')?.textContent;
+      if (server && current && server !== current) {
+        say(`Lost the connection to ${server}. Switched to ${current} at ${clock.format(Date.now())}.`, $('switched'), switchShownFor);
+      }
       if (isNew) arrived();
-      else if (server !== $('server')?.textContent) follow(); // a proxy has switched nodes, so reopen the stream
+      else if (server !== current) follow(); // a proxy has switched nodes, so reopen the stream
     }
     sampleGraphs();
   } catch (e) {
@@ -391,11 +396,10 @@ function signedOut() {
 }
 
 /** Shows a short message for some seconds. @param {string} text */
-function say(text) {
-  const where = $('said');
+function say(text, where = $('said'), ms = 8000) {
   if (!where) return;
   where.textContent = text;
-  setTimeout(() => { if (where.textContent === text) where.textContent = ''; }, 8000);
+  setTimeout(() => { if (where.textContent === text) where.textContent = ''; }, ms);
 }
 
 // ---- What people do

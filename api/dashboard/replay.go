@@ -82,10 +82,11 @@ type replay struct {
 
 // A snapshot is the state of a cluster, read just after the time now.
 type snapshot struct {
-	now   time.Time
-	nodes []api.Node
-	jobs  []api.Job
-	tasks []api.Task
+	now     time.Time
+	nodes   []api.Node
+	jobs    []api.Job
+	tasks   []api.Task
+	volumes func() []api.VolumeCopy
 }
 
 // newReplay replays the events that have led to a state. They may begin anywhere, and have gaps.

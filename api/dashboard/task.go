@@ -67,7 +67,7 @@ func (p *Page) task(ctx context.Context, q request) (view, error) {
 		MayRead: who.mayRead(story.Job), MayChange: who.Has(story.Job), MayRun: who.mayRun(story.Job)}
 	t.Alerts = alerts.where(func(a api.Alert) bool { return a.Task == t.Task.ID })
 	t.noteSilence(nodes)
-	t.FailoverAt = failoverTime(story.Job, t.Task, nodes)
+	t.FailoverAt = failoverTime(story.Job, t.Task, nodes, p.lazyVolumes(ctx))
 	t.Links = taskPorts(t.Task, nodes)
 	var asking sync.WaitGroup
 	if t.failing() {

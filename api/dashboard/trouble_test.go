@@ -101,7 +101,7 @@ func (s *shop) Volumes(context.Context) ([]api.VolumeCopy, error) {
 	return []api.VolumeCopy{
 		{Name: "other", NodeName: "n1", Used: true, Jobs: []string{"cache"}},
 		{Name: "shop_data", NodeName: "n2", Used: true, Jobs: []string{"shop-db"}},
-		{Name: "shop_data", NodeName: "n1", Copy: true, Shows: &shows, Jobs: []string{"shop-db"}, Reason: nasty},
+		{Name: "shop_data", Node: nodeID(n1), NodeName: "n1", Copy: true, Shows: &shows, Jobs: []string{"shop-db"}, Reason: nasty},
 	}, nil
 }
 

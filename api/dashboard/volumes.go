@@ -103,6 +103,16 @@ func (p *Page) volumesOf(ctx context.Context, job api.Job, alerts alertList) []v
 	return volumes
 }
 
+// lazyVolumes returns a function that lists the volumes on its first call. It does without the details that slow nodes would add.
+func (p *Page) lazyVolumes(ctx context.Context) func() []api.VolumeCopy {
+	return sync.OnceValue(func() []api.VolumeCopy {
+		ctx, cancel := context.WithTimeout(ctx, silentWait)
+		defer cancel()
+		all, _ := p.service.Volumes(ctx) // a volume that is not listed counts as unknown
+		return all
+	})
+}
+
 // A volumeSizer is a service that measures the named volumes of a node.
 type volumeSizer interface {
 	VolumeSizes(ctx context.Context, node api.NodeID) (map[string]api.Bytes, error)

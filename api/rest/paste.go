@@ -1,11 +1,14 @@
 package rest
 
 import (
+	"errors"
 	"net/http"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/dashboard"
 	"github.com/exitae337/orchestergo/api/jobfile"
+	"github.com/exitae337/orchestergo/api/yamltext"
 )
 
 // maxPasted limits a pasted job, in bytes. Parsing YAML takes far more memory than its text.
@@ -29,9 +32,16 @@ func convertPasted(w http.ResponseWriter, r *http.Request, who api.Token) error 
 		return api.Errorf(api.TooLarge, "a pasted job is limited to %s", api.Bytes(maxPasted)).WithHint("use orch run -f FILE")
 	}
 
-	converted, err := jobfile.ToJSON(text)
+	file, err := jobfile.Parse(text)
 	if err != nil {
 		return api.Errorf(api.BadRequest, "cannot read the job: %s", err)
 	}
-	return writeText(w, string(converted))
+
+	// The API sees only JSON, so errors that have a line in the YAML are reported here.
+	job := api.NewJob()
+	err = file.Locate(DecodeJob(file.JSON, &job))
+	if _, hasLine := errors.AsType[*yamltext.Error](err); hasLine {
+		return api.Errorf(api.BadRequest, "cannot read the job: %s", strings.ReplaceAll(err.Error(), "\n", "; "))
+	}
+	return writeText(w, string(file.JSON))
 }

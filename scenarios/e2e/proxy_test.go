@@ -118,6 +118,9 @@ func loseNode(ctx context.Context, t *testing.T, browser context.Context, first,
 	target.Store(first)
 	tab.do(`refresh(0)`)
 	awaitStream(first)
+	tab.do(`etag = ""; void load().then(() => window.isRefreshed = true)`)
+	tab.await(`window.isRefreshed`)
+	tab.reads("#switched", "Lost the connection to "+second.Name)
 
 	// Frequent events ask for more views than the browser has connections.
 	isSlow.Store(true)
