@@ -257,21 +257,26 @@ func (r *Replica) QueueValue(name string, v []byte) {
 	r.store.Commit(Batch{Values: map[string][]byte{name: slices.Clone(v)}})
 }
 
-// maxMetaAge makes every fourth round of expireLoop store Meta. That is just within writeProbeAfter, so the write also tests the disk.
-const maxMetaAge = 3*time.Minute + 30*time.Second
+// metaRounds is the number of rounds after which expireLoop stores Meta. That is within writeProbeAfter, so the write also tests the disk.
+const metaRounds = 4
 
 // expireLoop regularly drops the tombstones that are due.
 func (r *Replica) expireLoop(ctx context.Context) {
 	tick := time.NewTicker(min(time.Minute, max(r.cfg.Retention/10, 10*time.Millisecond)))
 	defer tick.Stop()
-	for {
+	for round := 1; ; round++ {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
 		r.expire()
-		r.saveMeta(min(maxMetaAge, r.cfg.Retention/10))
+
+		maxAge := r.cfg.Retention / 10
+		if round%metaRounds == 0 {
+			maxAge = 0
+		}
+		r.saveMeta(maxAge)
 	}
 }
 
