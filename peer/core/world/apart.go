@@ -19,7 +19,8 @@ import (
 // not depend on gossip. Predictions read the table instead, through [World.WhyNotApart].
 //
 // Data overrides the group. Two jobs can therefore meet on a node, as they do if they join a group
-// while they run. [World.YieldsTo] then decides which task leaves.
+// while they run. [World.YieldsTo] then decides which task leaves. A change of the group applies to
+// all tasks at once, even during a canary update.
 
 // JobsApartFrom returns the other jobs of the job's group, sorted by name. The job does not have to
 // be stored.

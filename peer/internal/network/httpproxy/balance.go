@@ -167,6 +167,7 @@ func (x *exchange) send(r *http.Request, to *route, b *backend, use *balancer.Us
 	}
 	resp, err := roundTrip(r, &trip{body: x.bodyFor(b), fresh: fresh, unpooled: x.repeated, use: use})
 	if err == nil {
+		// Only the status is judged, so a response that begins with 200 and then breaks off does not count as an error.
 		if resp.StatusCode >= http.StatusInternalServerError {
 			use.AnswerWithError()
 		} else {
