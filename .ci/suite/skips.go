@@ -15,6 +15,7 @@ var expectedSkips = []string{
 	`: this is a part of other tests$`,
 
 	`^scenarios TestSoak: .* make soak$`,
+	`^peer TestHeapOfRemovedJobs: needs -removed.jobs$`, // a measurement of make bench
 
 	// CI makes an image only of Postgres.
 	`^peer/volumes/replicate TestPrograms/(mariadb|redis|sqlite-wal|sqlite-rollback|mmap): this machine has no image `,

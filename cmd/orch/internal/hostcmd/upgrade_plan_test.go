@@ -26,7 +26,7 @@ func TestCheckUpgrade(t *testing.T) {
 		"b: orch.service or its binary was not found": func(f *machine.Facts) { f.Unit = "" },
 		"b: the agent is not running":                 func(f *machine.Facts) { f.PID, f.Agent = 0, nil },
 		"b: the agent is not responding":              func(f *machine.Facts) { f.Agent = nil },
-		"b: node d is failed":                         func(f *machine.Facts) { f.Agent.Self = members[3] },
+		"b: node d is unreachable":                    func(f *machine.Facts) { f.Agent.Self = members[3] },
 		"b: not in the same cluster as a":             func(f *machine.Facts) { f.Cluster = "other" },
 		"b: same host as a":                           func(f *machine.Facts) { f.Hostname = "a" },
 	} {
