@@ -210,6 +210,7 @@ func detachContainers(r *faultRig) {
 func restartEngine(r *faultRig) {
 	r.machines[1].Stop()
 	r.machines[1].Start()
+	r.await(r.hosts[0], "orch status") // the fault ends with the node's next test of its network
 
 	r.machines[0].must("orch update site --constraint node.name==m2")
 	r.await(r.hosts[0], "! "+runsJob("site"))
