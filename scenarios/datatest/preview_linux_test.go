@@ -95,7 +95,7 @@ func TestDryRunsSayWhatBecomesOfData(t *testing.T) {
 		y.do("wait 30s")
 		y.do("orch move a.0 --dry-run").want(0, "in the copy on m2")
 		y.do("orch move b.0 m2 --dry-run").want(0, "starts without the data of volume vc on node m1")
-		y.do("orch node rm m2 --dry-run").want(4, "only a failed node")
+		y.do("orch node rm m2 --dry-run").want(4, "only an unreachable node")
 		y.do("orch node rm m1 --dry-run").want(0, "volume vc on m1 has no copy")
 		y.wantHome("m1", "va", "vc")
 		y.do("orch node rm m1").want(0, "volume vc on m1 has no copy", "newer data than its copy on m2")
