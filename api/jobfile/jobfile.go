@@ -29,13 +29,7 @@ type File struct {
 	root *yaml.Node // nil if the file was JSON
 }
 
-// ToJSON converts a job in YAML to JSON. It returns JSON unchanged, even if that is malformed.
-func ToJSON(text []byte) ([]byte, error) {
-	f, err := Parse(text)
-	return f.JSON, err
-}
-
-// Parse is like [ToJSON], but keeps the line numbers.
+// Parse converts a job in YAML to JSON. It returns JSON unchanged, even if that is malformed.
 func Parse(text []byte) (File, error) {
 	text = bytes.TrimPrefix(text, []byte("\ufeff"))
 	if startOfJSON.Match(text) || json.Valid(text) {

@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/api/rest"
 )
 
-func TestToJSON(t *testing.T) {
+func TestParse(t *testing.T) {
 	for text, want := range map[string]string{
 		"env: {A: no, B: 0755, C: 1.10, D: True, 01: 2026-01-02}": `{"env":{"A":"no","B":"0755","C":"1.10","D":"True","01":"2026-01-02"}}`,
 		"env: &e {A: 1, B: 2}\nlabels: {<<: [*e, {B: 4}], A: 3}":  `{"env":{"A":"1","B":"2"},"labels":{"A":"3","B":"2"}}`,
@@ -27,8 +27,8 @@ func TestToJSON(t *testing.T) {
 		`{ "name": web, }`: `{ "name": web, }`,
 		"null":             "null",
 	} {
-		got, err := jobfile.ToJSON([]byte(text))
-		if string(got) != want || err != nil {
+		file, err := jobfile.Parse([]byte(text))
+		if got := file.JSON; string(got) != want || err != nil {
 			t.Errorf("%q: got %s, %v, want %s", text, got, err, want)
 		}
 	}

@@ -69,7 +69,7 @@ func (a *auditRecord) isWrite(r *http.Request, route string) bool {
 	if isRead(r.Method) {
 		return route == pathExec && r.Method == http.MethodGet
 	}
-	return !isDryRun(r) && !a.isHarmless && route != planJob.path && route != countImageLayers.path
+	return !isDryRun(r) && !a.isHarmless && !isPaste(r) && route != planJob.path && route != countImageLayers.path
 }
 
 func isDryRun(r *http.Request) bool {
