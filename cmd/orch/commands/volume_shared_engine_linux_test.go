@@ -133,6 +133,38 @@ func TestSharedEngineRefusesBlockedMove(t *testing.T) {
 	}
 }
 
+func TestSharedEngineAlertNamesWhyCopiesStop(t *testing.T) {
+	for kind, prepare := range map[api.AlertKind]func(sharedRig){
+		api.AlertCopyMissing: func(r sharedRig) { r.runAt(r.other, "db", "--copies 1") },
+		api.AlertCopyOld: func(r sharedRig) {
+			r.runAt(r.manager, "db", "--copies 1")
+			r.wantCopies("app", "n2")
+			r.must(fmt.Sprint("node drain n", r.manager))
+			r.awaitTask("db", r.other)
+		},
+	} {
+		t.Run(string(kind), func(t *testing.T) {
+			withSharedEngine(t, func(t *testing.T, r sharedRig) {
+				prepare(r)
+				r.wantAlertOf("db")
+
+				resume, drain := fmt.Sprint("node resume n", r.manager), fmt.Sprint("node drain n", r.other)
+				alerts, err := r.Nodes[2].Agent.Alerts(t.Context())
+				testkit.Must(t, err)
+				want := "orch " + resume + " && orch " + drain
+				if len(alerts) != 1 || alerts[0].Kind != kind || !strings.HasSuffix(alerts[0].Message, want) {
+					t.Fatalf("got %+v, want only %s, ending with %q", alerts, kind, want)
+				}
+
+				r.must(resume)
+				r.must(drain)
+				r.wantRunsWith(r.manager, "current")
+				r.wantCopies("app", "n2")
+			})
+		})
+	}
+}
+
 func TestSharedEngineDrainBesideCordonedNode(t *testing.T) {
 	for _, command := range []string{"stop db", "wait db"} {
 		t.Run(command, func(t *testing.T) {

@@ -176,10 +176,25 @@ func missingOrOutdatedCopyAlerts(in Input, primary *record.Volume, required copy
 	// Keep the first alert of each kind. A missing copy must not hide that the remaining copies are outdated.
 	for _, alert := range candidates {
 		if alert != nil && indexOfKind(out, alert.Kind) < 0 {
-			out = append(out, *alert)
+			out = append(out, withNeighbourCause(in.World, primary, *alert))
 		}
 	}
 	return out
+}
+
+// withNeighbourCause adds the cause to an alert about a volume's copies, if another node on the primary's engine runs the volume's task.
+// The primary cannot report that cause itself, because it writes errors only into its own tasks.
+func withNeighbourCause(w *world.World, primary *record.Volume, alert api.Alert) api.Alert {
+	manager := w.NodeOfVolume(primary)
+	group := policy.Replicas(w).CopyGroupOf(primary.Key.Name)
+	task := policy.NeighbourTask(w, group, manager, primary.Key.Engine)
+	if task == nil {
+		return alert
+	}
+
+	cause := reason.New(reason.NeighbourStopsCopies, w.NameOf(manager), task.Key, w.NameOf(task.Owner()))
+	alert.Message = reason.Join(alert.Message, cause.String())
+	return alert
 }
 
 // findVolumeFact looks up a fact of type F about the volume in the reports of the nodes on the volume's engine. It returns the fact,

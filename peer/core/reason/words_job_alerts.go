@@ -67,6 +67,8 @@ const (
 	CopyStale      Code = "the copy of volume %s on node %s has not been updated since %s"
 	UpgradePrimary Code = "if node %s runs an older version of orch, upgrade it: " +
 		"older versions stop updating copies when their jobs change"
+	NeighbourStopsCopies Code = "node %[1]s updates the copies, and cannot while task %[2]s runs on %[3]s, which shares its Docker engine. " +
+		"To run the task on %[1]s: orch node resume %[1]s && orch node drain %[3]s"
 	CopyIncomplete    Code = "the copy of volume %s on node %s is incomplete"
 	CopyHasDamage     Code = "the copy of volume %s on node %s has missing files or checksum mismatches"
 	HoldsSetAsideData Code = "volume %s on node %s holds data from volume %s that may exist nowhere else; " +

@@ -138,10 +138,8 @@ func (m *Manager) checkMigration(move action.Migrate, now time.Time) error {
 // whySharedEngineBlocks returns a reason if the sender cannot hand the group over because of another node on its engine. A node can
 // stop only its own tasks, and switch off failover only for the volumes that it manages.
 func whySharedEngineBlocks(w *world.World, group record.VolumeGroup, sender api.NodeID, engine string) *reason.Reason {
-	for _, key := range group.Slots {
-		if w.IsActiveOn(key, engine) && w.AssignmentOf(key).Owner() != sender {
-			return reason.New(reason.EngineShared, w.NameOf(w.AssignmentOf(key).Owner()), key)
-		}
+	if task := policy.NeighbourTask(w, group, sender, engine); task != nil {
+		return reason.New(reason.EngineShared, w.NameOf(task.Owner()), task.Key)
 	}
 
 	for _, name := range group.Volumes {

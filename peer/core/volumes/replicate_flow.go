@@ -109,16 +109,8 @@ func (m *Manager) whyNotCopyable(group record.VolumeGroup, now time.Time) *reaso
 		return reason.New(reason.CannotMigrateCustomDriver)
 	}
 
-	for _, key := range group.Slots {
-		task := m.index.Slot(key)
-		if task == nil || task.State.Final() {
-			continue
-		}
-
-		owner := task.Owner()
-		if owner != m.self && w.Node(owner).Engine() == m.engine {
-			return reason.New(reason.EngineShared, w.NameOf(owner), key)
-		}
+	if task := policy.NeighbourTask(w, group, m.self, m.engine); task != nil {
+		return reason.New(reason.EngineShared, w.NameOf(task.Owner()), task.Key)
 	}
 	return nil
 }

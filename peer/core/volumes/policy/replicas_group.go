@@ -5,6 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // CopyGroupOf returns the volumes that replicate and fail over together with the named volume, and the slots that use them.
@@ -101,6 +102,17 @@ func (r ReplicaRules) idleGroupOf(name string) []string {
 func (r ReplicaRules) CanCopy(name string) bool {
 	primary := r.facts.PrimaryOf(name)
 	return primary == nil || api.Volume{Type: "volume", Driver: primary.Driver, Options: primary.Options}.CanCopy()
+}
+
+// NeighbourTask returns one of the group's tasks that another node runs on the given node's engine, or nil. A node can pause and stop only
+// its own tasks, so such a task keeps it from replicating or moving the volumes.
+func NeighbourTask(w *world.World, group record.VolumeGroup, node api.NodeID, engine string) *record.Assignment {
+	for _, key := range group.Slots {
+		if w.IsActiveOn(key, engine) && w.AssignmentOf(key).Owner() != node {
+			return w.AssignmentOf(key)
+		}
+	}
+	return nil
 }
 
 // FailoverSlots lists the group's slots that could restart from copies of its volumes. Only these slots matter when a
