@@ -79,8 +79,8 @@ func (w *worker) saveSnapshots(ctx context.Context, e *effect.MigrateVolumes) (s
 	return saved, nil
 }
 
-// serveSaveSnapshots duplicates this node's copy of a volume, unless another copy reaches as far back. If the duplicate cannot be written,
-// the move proceeds without it.
+// serveSaveSnapshots duplicates this node's copy of a volume, unless other copies have each of its earlier snapshots. If the duplicate
+// cannot be written, the move proceeds without it.
 func (m *Manager) serveSaveSnapshots(ctx context.Context, req rpc.DeletionRequest) (resp rpc.SaveSnapshotsResponse, _ error) {
 	if !m.canCopy {
 		return resp, nil
@@ -93,13 +93,17 @@ func (m *Manager) serveSaveSnapshots(ctx context.Context, req rpc.DeletionReques
 		return resp, err
 	}
 
+	// A copy that reaches as far back can still lack snapshots, such as those taken while its node was down.
 	w := m.state.View()
+	onlyHere := own[:len(own)-1]
 	for _, other := range state.ListFromAll(ctx, m.state, rpc.ListSnapshots, rpc.VolumesRequest{Volumes: []string{req.Name}}, volumesIn) {
 		engine := w.Node(other.Node).Engine()
-		isOtherCopy := engine != w.Engine && w.Index.HasReplica(req.Name, engine)
-		if isOtherCopy && len(other.Past) > 1 && !other.Past[0].After(own[0]) {
-			return resp, nil
+		if engine != w.Engine && w.Index.HasReplica(req.Name, engine) {
+			onlyHere = slices.DeleteFunc(onlyHere, func(at time.Time) bool { return slices.ContainsFunc(other.Past, at.Equal) })
 		}
+	}
+	if len(onlyHere) == 0 {
+		return resp, nil
 	}
 
 	if err := m.prepareTrash(ctx); err != nil {

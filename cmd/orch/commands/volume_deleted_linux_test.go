@@ -289,6 +289,47 @@ func TestMoveKeepsTheOnlySnapshots(t *testing.T) {
 	}
 }
 
+// The copy on n2 reaches as far back as that on n1, but misses the snapshots of an outage.
+func TestMoveKeepsTheSnapshotsThatAnotherCopyMissed(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.must("volume create app --node n0")
+		r.write(0, "app", "first")
+		r.must("run --name db -v app:/data --copies 2 --copy-every 10s db:1")
+		r.wantCopies("app", "n1", "n2")
+
+		r.Crash(r.Nodes[2])
+		r.write(0, "app", "missed")
+		r.Pass(time.Minute)
+		duringOutage := time.Now().Format(time.RFC3339)
+		r.Pass(2 * time.Second)
+		r.write(0, "app", "dropped")
+		r.Nodes[2].Start()
+		r.connect()
+		r.wantCopies("app", "n1", "n2")
+
+		r.must("move db.0 n1")
+		r.must("volume restore " + r.wantDeleted(1)[0] + " --as earlier --at " + duringOutage)
+		if got, want := r.read(1, "earlier"), "missed"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+}
+
+func TestMoveSavesNoSnapshotsThatAnotherCopyHas(t *testing.T) {
+	withVolumes(t, func(_ *testing.T, r *volumeRig) {
+		r.must("volume create app --node n0")
+		r.write(0, "app", "first")
+		r.must("run --name db -v app:/data --copies 2 --copy-every 10s db:1")
+		r.wantCopies("app", "n1", "n2")
+		r.write(0, "app", "second")
+		r.wantCopies("app", "n1", "n2")
+
+		r.must("move db.0 n1")
+		r.wantRunsWith(1, "second")
+		r.wantDeleted(0)
+	})
+}
+
 func TestMoveWarnsIfTheSnapshotsDoNotFit(t *testing.T) {
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.shrinkDisk(1)(14)
