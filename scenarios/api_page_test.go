@@ -40,8 +40,8 @@ func TestAPIPage(t *testing.T) {
 
 	const reached = `"reached":true`
 	run(recipe(t, "api.md", "Submit", 1), `"plan":{`, `"auction":{`)
-	run(recipe(t, "api.md", "Submit", 2), `"name":"shop-web"`, `"memory":134217728`)
-	run(recipe(t, "api.md", "Wait", 1), reached, `"shop-web.1"`)
+	run(recipe(t, "api.md", "Submit", 2), `"name":"demo-web"`, `"memory":134217728`)
+	run(recipe(t, "api.md", "Wait", 1), reached, `"demo-web.1"`)
 
 	// A running task may not have printed its line yet. The job has two lines, and its first task one.
 	host.prints(ctx, prelude+recipe(t, "api.md", "Read logs", 1), 3, "listening")
@@ -50,6 +50,6 @@ func TestAPIPage(t *testing.T) {
 	run(recipe(t, "api.md", "Scale", 1), reached, `"running":3`)
 	run(recipe(t, "api.md", "Update", 1), `"image":"nginx:1.28"`, `"replicas":2`)
 	run(recipe(t, "api.md", "Remove", 1), reached)
-	run(recipe(t, "api.md", "Store a secret", 1), `"name":"shop_password"`)
+	run(recipe(t, "api.md", "Store a secret", 1), `"name":"demo_password"`)
 	run(recipe(t, "api.md", "Run a batch job", 1), reached, "Hello from Docker")
 }
