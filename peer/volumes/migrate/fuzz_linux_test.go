@@ -18,6 +18,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirtest"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/peer/volumes/volumetest"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // FuzzReceive sends a node arbitrary bytes as a migration. A volume with its own data stays as it is, and another one gets data only from
@@ -39,6 +40,7 @@ func FuzzReceive(f *testing.F) {
 		{first("db"), link, write, last},
 		{first("own"), create, write, last},
 		{first("../own"), write, last},
+		{{Volume: "db", Unnamed: runtime.TaskVolume{Name: "db"}}, create, write, last},
 	} {
 		_, b := testkit.Gob(f, messages...)
 		f.Add(b)

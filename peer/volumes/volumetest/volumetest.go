@@ -90,6 +90,12 @@ func (e *Engine) MakeVolume(_ context.Context, v api.Volume, made int64) (runtim
 	return runtime.Volume{Made: e.made[v.Source]}, os.MkdirAll(e.At(v.Source), 0o755)
 }
 
+// MakeTaskVolume implements runtime.FilesDriver. Unlike a real engine, it does not remember the volume's task.
+func (e *Engine) MakeTaskVolume(ctx context.Context, v runtime.TaskVolume) error {
+	_, err := e.MakeVolume(ctx, api.NamedVolume(v.Name, ""), 0)
+	return err
+}
+
 // RemoveVolume implements runtime.VolumeDriver. Unlike a real engine, it ignores the incarnation.
 func (e *Engine) RemoveVolume(_ context.Context, name string, _ int64) error {
 	e.mu.Lock()
