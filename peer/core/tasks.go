@@ -231,27 +231,25 @@ func (t *Tasks) replacedMayStillRun(w *world.World, assignment *record.Assignmen
 		return false // tasks with data have their own checks
 	}
 
-	previousOwner := failedOwnerOf(w, assignment)
-	if previousOwner == nil {
-		return false
-	}
-
 	// Wait until this node's view is current, and the previous owner has had time to reclaim the slot.
-	justReturned := previousOwner.Up() && w.Now.Sub(previousOwner.AliveChangedAt) < reclaimTime
-	return !w.IsCaughtUp() || justReturned
+	return slices.ContainsFunc(failedOwnersOf(w, assignment), func(owner *world.Node) bool {
+		justReturned := owner.Up() && w.Now.Sub(owner.AliveChangedAt) < reclaimTime
+		return !w.IsCaughtUp() || justReturned
+	})
 }
 
-// failedOwnerOf returns the other member whose apparent failure caused the attempt, or nil.
-func failedOwnerOf(w *world.World, assignment *record.Assignment) *world.Node {
+// failedOwnersOf returns the other members whose apparent failure may have caused the attempt, in no fixed order. The attempt records only
+// a name, which a reinstalled host shares with its former self.
+func failedOwnersOf(w *world.World, assignment *record.Assignment) (owners []*world.Node) {
 	for id, node := range w.Nodes {
 		if id == w.Self || !node.IsMember() {
 			continue
 		}
 		if assignment.AuctionKind == reason.KindOwnerFailed(w.NameOf(id)) {
-			return node
+			owners = append(owners, node)
 		}
 	}
-	return nil
+	return owners
 }
 
 // recordActions executes the actions that only update task records, and returns those that the caller must execute. Along

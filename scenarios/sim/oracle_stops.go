@@ -119,14 +119,28 @@ func (s *Sim) checkFetched(c *runtime.Container) {
 	s.violate("starved", "%s was stopped before any node had the next image", c.Labels.Task())
 }
 
-// stay notes where each slot runs that has one instance. From then on, it must not move.
+// stay notes where each slot runs that has one instance. From then on, it must not move, unless a late bid has put it beside another
+// replica.
 func (s *Sim) stay() {
 	s.stays = map[string]api.NodeID{}
 	for _, h := range s.hosts {
 		for _, c := range h.engine.containers {
-			if slot := slotOf(c.Labels); len(s.instances(slot)) == 1 && c.State == runtime.Running {
+			if slot := slotOf(c.Labels); len(s.instances(slot)) == 1 && c.State == runtime.Running && !s.maySpread(h, c.Labels.Job) {
 				s.stays[slot] = c.Labels.Node
 			}
 		}
 	}
+}
+
+// maySpread reports whether the host runs several tasks of the job, while another host runs none.
+func (s *Sim) maySpread(h *host, job string) bool {
+	tasksOn := func(h *host) (count int) {
+		for _, c := range h.engine.containers {
+			if c.Labels.Job == job && c.State == runtime.Running {
+				count++
+			}
+		}
+		return count
+	}
+	return tasksOn(h) > 1 && slices.ContainsFunc(s.hosts, func(other *host) bool { return tasksOn(other) == 0 })
 }

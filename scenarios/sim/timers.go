@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // timerSlack is how long the work after a timer may take to show in the table.
@@ -24,6 +25,15 @@ func (a *agent) awaitsTimer() bool {
 		// An unknown awarder is replaced once its member record can no longer be on its way.
 		if job.Awarder != nil && w.Node(job.Awarder.Node).Joined == 0 && w.AwarderRemains(job) {
 			return true
+		}
+	}
+
+	// A task leaves a node without its driver after a grace period. A node that has heard of the loss late may still be counting.
+	for _, node := range w.Nodes {
+		for _, since := range node.LostDrivers {
+			if w.Now.Sub(since) < world.DriverGrace {
+				return true
+			}
 		}
 	}
 
