@@ -214,3 +214,40 @@ func TestCopiesFollowAnIdleVolumeThatFailedOverAndMovedBack(t *testing.T) {
 		y.wantCopies("vc", 2)
 	})
 }
+
+func TestAnonymousVolumeStaysWhileAnotherServiceMountsIt(t *testing.T) {
+	for name, db := range map[string]string{
+		"in the file":  `{image: "db:1", volumes: ["/anon"]}`,
+		"in the image": `{image: "pg:1"}`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			inYear(t, setup{machines: 2}, func(y *year) {
+				y.do(`compose shop {services: {db: %s, backup: {image: "backup:1", volumes_from: ["db:ro"], profiles: [tools]}}}`, db)
+				y.do("m1: orch compose up -d %s --profile tools", ofShop).want(0)
+				y.do("m1: orch compose down --volumes %s", ofShop).want(0, "is kept: in use by shop-backup")
+				y.do("m1: orch compose up -d %s", ofShop).want(0)
+
+				y.do("orch rm shop-db --volumes").want(0, "is kept: in use by shop-backup")
+			})
+		})
+	}
+}
+
+func TestLeftoverStepDoesNotRunBesideItsService(t *testing.T) {
+	const file = `compose shop {services: {db: {image: "db:%d", volumes: ["store:/data"]%s}}, volumes: {store: {}}}`
+	inYear(t, setup{machines: 2}, func(y *year) {
+		y.do(file, 1, "")
+		y.do("m1: orch compose up -d %s", ofShop).want(0)
+		y.do(file, 2, ", pre_start: [{command: sleep 15}]")
+		y.play("m1: orch compose up -d " + ofShop + ` &
+			wait 3s
+			interrupt
+			orch restart shop-db`)
+
+		for _, command := range []string{"restart shop-db-pre-start", "update shop-db-pre-start -e K=1"} {
+			y.do("orch %s", command).want(4, "would write to shop_store while job shop-db uses it", "orch stop shop-db")
+		}
+		y.do("orch stop shop-db").want(0)
+		y.do("orch restart shop-db-pre-start").want(0)
+	})
+}

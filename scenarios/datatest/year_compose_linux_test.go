@@ -147,6 +147,9 @@ func (c *call) composeJobsIn(v view) []api.Job {
 // projectVolumes are the named volumes in the Compose files of a year.
 var projectVolumes = []string{"shop_store", "shop_logs", "shop_uploads"}
 
+// projectAnonymous are the anonymous volumes in those files. The ledger knows them by these names once they were restored.
+var projectAnonymous = []string{"shop-db_anon", "shop-kv_anon"}
+
 // volumesOfDown returns the volumes that orch compose down --volumes may delete, and those that it must delete unless another job
 // uses them. A mounted directory is never among them, and neither is a volume that only a one-off command has named.
 func (y *year) volumesOfDown(c *call) (may, must []string) {
@@ -162,6 +165,12 @@ func (y *year) volumesOfDown(c *call) (may, must []string) {
 			must = append(must, volume)
 		}
 		if inFile || inJob || whole || earlier {
+			may = append(may, volume)
+		}
+	}
+
+	for _, volume := range projectAnonymous {
+		if whole || strings.HasPrefix(volume, "shop-"+c.service()) {
 			may = append(may, volume)
 		}
 	}

@@ -52,7 +52,7 @@ func (y *year) noteIntent(c *call) {
 		}
 	case c.verb == "rm" && c.has("--volumes"):
 		if c.value("-p") == "shop" { // a project also owns the volumes that its jobs no longer mount
-			for _, volume := range projectVolumes {
+			for _, volume := range slices.Concat(projectVolumes, projectAnonymous) {
 				y.intendRemoval(c, volume, nil)
 			}
 		}

@@ -116,7 +116,7 @@ func (c *call) withKeptImages(target release, v view) release {
 func (y *year) wronglyRolledBack(c *call, v view) string {
 	for _, was := range where(c.jobsIn(c.before), serves) {
 		now := v.job(was.Name)
-		if now.Image == was.Image {
+		if now.Image == was.Image || y.neverReplaced(c, now, was.Image) {
 			continue
 		}
 
@@ -132,6 +132,16 @@ func (y *year) wronglyRolledBack(c *call, v view) string {
 		}
 	}
 	return ""
+}
+
+// neverReplaced reports whether a task in the job's present image has run since before c, and none in the newer image has started since.
+// The newer image has then not written to the job's data.
+func (y *year) neverReplaced(c *call, j api.Job, newerImage string) bool {
+	own := where(y.containers, func(o *container) bool { return o.spec.Labels.Job == j.Name })
+	return slices.ContainsFunc(own, func(old *container) bool {
+		isSuccessor := func(o *container) bool { return o.spec.Image == newerImage && o.began.After(old.began) }
+		return old.spec.Image == j.Image && old.began.Before(c.began) && old.runs() && !slices.ContainsFunc(own, isSuccessor)
+	})
 }
 
 // mayKeep reports whether c, the rollback of a project, may leave the job of a service as it is: the service has storage and would get

@@ -122,7 +122,11 @@ func (y *year) undoDeletion(u undo) {
 
 	c := y.command(y.asked(), u.command+" --as "+u.as)
 	got := y.filesOn(u.on, u.as)
-	if c.code != 0 || !y.wasWritten(got) || !strings.HasPrefix(got[logFile], u.log) {
+
+	// A copy gets a last update before it is deleted. By then, a program of the same deploy may have replaced the log.
+	firstWrite, _, _ := strings.Cut(got[logFile], " ")
+	replaced := u.Copy && y.states[firstWrite+" "].since.After(u.by.began)
+	if c.code != 0 || !y.wasWritten(got) || !replaced && !strings.HasPrefix(got[logFile], u.log) {
 		y.report(checkUndo, "after %s, %s exits with %d and restores %v, want %v", u.by.line, c.line, c.code, got, y.states[u.log].files)
 	}
 

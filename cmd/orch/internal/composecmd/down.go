@@ -214,7 +214,7 @@ func (p *project) describeRemoval(name string) string {
 // removal describes the removal of jobs with the volumes of these services, or of all enabled ones if there are none.
 func (p *project) removal(services []string, jobs []api.Job) preview.Removal {
 	r := preview.Removal{
-		Jobs: jobs, Project: p.name, Whole: p.byName && len(services) == 0,
+		Jobs: jobs, All: p.jobs, Project: p.name, Whole: p.byName && len(services) == 0,
 		OnlyDeclared: !p.byName, KeepsDirectories: true,
 	}
 	if p.file == nil {

@@ -152,6 +152,33 @@ func (d Deployer) AwaitPreStart(ctx context.Context, c console.Client, names []s
 	return nil
 }
 
+// CheckStepMayRun returns an error if the job is a pre_start step that would write to the data of its running service. A deploy stops the
+// service for such a step, but a change to the step's own job would not.
+func CheckStepMayRun(ctx context.Context, c console.Client, step api.Job) error {
+	name := step.Labels[api.LabelPreStartOf]
+	if name == "" {
+		return nil
+	}
+
+	service, err := c.Job(ctx, name)
+	if api.CodeOf(err) == api.JobNotFound {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if isStopped(service) || hasEndedForGood(service) {
+		return nil
+	}
+
+	data, err := sharedWritableData(ctx, c, step, service)
+	if err != nil || data == "" {
+		return err
+	}
+	return api.Errorf(api.Invalid, "this pre_start step would write to %s while job %s uses it", data, name).
+		WithHint("deploy again, or first run: orch stop %s", name)
+}
+
 // stepsOfStopped returns the stored pre_start steps of each named job that is stopped or is a batch job.
 func stepsOfStopped(ctx context.Context, c console.Client, names []string) ([]api.Job, error) {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)

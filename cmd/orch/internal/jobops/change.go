@@ -117,6 +117,12 @@ func (ch Changer) begin(ctx context.Context, c console.Client, change Change, na
 	if err != nil {
 		return w, err
 	}
+	if change.Verb != verbStop && change.Verb != verbRemove {
+		if err := deploy.CheckStepMayRun(ctx, c, w.before.Job); err != nil {
+			return w, err
+		}
+	}
+
 	w.job.After(w.before)
 	if change.warn != nil {
 		change.warn(ctx, c, name, w.before.Job)

@@ -30,7 +30,7 @@ func (r *volumeRemoval) removal(ctx context.Context, c console.Client) (preview.
 		return preview.Removal{}, fmt.Errorf("cannot list the jobs: %w", err)
 	}
 
-	removal := preview.Removal{Project: r.project, Whole: r.project != ""}
+	removal := preview.Removal{All: all, Project: r.project, Whole: r.project != ""}
 	for _, name := range r.names {
 		if i := slices.IndexFunc(all, func(j api.Job) bool { return j.Name == name }); i >= 0 {
 			removal.Jobs = append(removal.Jobs, all[i])

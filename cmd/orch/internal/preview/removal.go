@@ -13,6 +13,7 @@ import (
 // A Removal is a command that removes jobs together with their volumes: orch rm --volumes, or orch compose down -v.
 type Removal struct {
 	Jobs []api.Job // the jobs that it removes
+	All  []api.Job // the stored jobs of their projects, including those that stay
 
 	Project string // the project that it is about, or ""
 	Whole   bool   // it names the project without a file or services, and so means every volume that was created for it
@@ -75,6 +76,7 @@ func (r Removal) withUsers(v Verdict) Verdict {
 	var jobs []string
 	for _, entry := range v.Entries {
 		jobs = append(jobs, entry.Jobs...)
+		jobs = append(jobs, r.borrowersOf(entry)...)
 	}
 	slices.Sort(jobs)
 
@@ -86,6 +88,25 @@ func (r Removal) withUsers(v Verdict) Verdict {
 		}
 	}
 	return v
+}
+
+// borrowersOf returns the jobs that mount an anonymous volume through volumes_from. The volume's entry lists only its owner.
+func (r Removal) borrowersOf(entry api.VolumeCopy) (names []string) {
+	isThisVolume := func(m api.Volume) bool { return m.Source == entry.Name }
+	for _, owner := range r.Jobs {
+		isAnonymous := entry.Path != "" || slices.ContainsFunc(owner.AnonymousVolumes(), isThisVolume)
+		if !isAnonymous || !slices.Contains(entry.Jobs, owner.Name) {
+			continue
+		}
+
+		isOwner := func(source api.VolumeSource) bool { return source.Job == owner.Name }
+		for _, job := range r.All {
+			if job.Project() == owner.Project() && slices.ContainsFunc(job.VolumesFrom(), isOwner) {
+				names = append(names, job.Name)
+			}
+		}
+	}
+	return names
 }
 
 func (r Removal) fateOf(v Verdict) Fate {
