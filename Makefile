@@ -84,12 +84,13 @@ race: ## run the single-process tests under the race detector (part of test-all)
 # Every decoder of network or disk data has a fuzz target next to its tests.
 # A failing input is saved in testdata/fuzz and becomes a regression test.
 # The limit is a number of inputs, because go test can report an expired time limit as a failure.
+# Minimizing is limited too, because by default it can take a minute for each input that adds coverage.
 INPUTS ?= 30000
 
 fuzz: ## fuzz the decoders of network and disk data, with INPUTS=30000 inputs each
 	@for t in $$(grep -ro --include='*_test.go' '^func Fuzz[A-Za-z]*' . | sed 's/func //'); do \
 		echo "$$t"; \
-		go test -run '^$$' -fuzz "^$${t##*:}\$$" -fuzztime $(INPUTS)x $${t%/*} || exit 1; \
+		go test -run '^$$' -fuzz "^$${t##*:}\$$" -fuzztime $(INPUTS)x -fuzzminimizetime 100x $${t%/*} || exit 1; \
 	done
 
 # Options of make soak. RACE=1 builds the agents with the race detector.

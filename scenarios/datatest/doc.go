@@ -101,6 +101,7 @@
 // TestYear verifies that services keep their data, but skips:
 //
 //   - data that both sides of a partition may have created, moved or removed
+//   - data on a node that a user has removed through an isolated node
 //   - data that was removed while another command was running
 //   - the restore of deleted data whose node has left or was reverted, or whose command failed or
 //     warned that the deletion is or may be final

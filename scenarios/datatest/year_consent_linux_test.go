@@ -190,6 +190,11 @@ func (y *year) noteResult(c *call) {
 	case "node rm":
 		m := y.named(c.operand(0))
 		m.gone = m.gone || c.code == 0 && m.Agent == nil
+
+		// The removal can leave an isolated node as the only voter, so it acts like a move on that node.
+		for _, d := range y.allData() {
+			d.forked = d.forked || c.on.isolated && slices.Contains(d.homes, m)
+		}
 	case "volume create":
 		if d := y.dataNamed(c.operand(0)); d.home != nil && (d.harmed || d.home.gone) {
 			d.accept(c, true)

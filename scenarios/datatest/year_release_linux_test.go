@@ -134,13 +134,13 @@ func (y *year) wronglyRolledBack(c *call, v view) string {
 	return ""
 }
 
-// neverReplaced reports whether a task in the job's present image has run since before c, and none in the newer image has started since.
-// The newer image has then not written to the job's data.
+// neverReplaced reports whether a task had started in the job's present image before c, and none in the newer image since. The newer
+// image has then not written to the job's data.
 func (y *year) neverReplaced(c *call, j api.Job, newerImage string) bool {
 	own := where(y.containers, func(o *container) bool { return o.spec.Labels.Job == j.Name })
 	return slices.ContainsFunc(own, func(old *container) bool {
 		isSuccessor := func(o *container) bool { return o.spec.Image == newerImage && o.began.After(old.began) }
-		return old.spec.Image == j.Image && old.began.Before(c.began) && old.runs() && !slices.ContainsFunc(own, isSuccessor)
+		return old.spec.Image == j.Image && old.began.Before(c.began) && !slices.ContainsFunc(own, isSuccessor)
 	})
 }
 

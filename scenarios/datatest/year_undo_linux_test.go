@@ -113,8 +113,11 @@ func (y *year) undoDeletion(u undo) {
 		}
 	}
 
-	// A restore overwrites nothing, so the operator needs another name if a later step has taken this one.
-	reused := slices.ContainsFunc(v.entries(u.as), func(e api.VolumeCopy) bool { return e.CreatedAt.After(u.by.began) })
+	// A restore overwrites nothing, so the operator needs another name if a later step, or the other side of a partition, has taken this one.
+	reused := slices.ContainsFunc(v.entries(u.as), func(e api.VolumeCopy) bool {
+		m := y.named(e.NodeName)
+		return e.CreatedAt.After(u.by.began) || m != nil && m != u.on && m.troubled(u.by.began, u.by.began)
+	})
 	if reused || y.outside.hasWritten(u.on, u.as) {
 		y.restores++
 		u.as = fmt.Sprint(restored, y.restores)

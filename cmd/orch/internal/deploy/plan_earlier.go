@@ -175,8 +175,11 @@ func CheckStepMayRun(ctx context.Context, c console.Client, step api.Job) error 
 	if err != nil || data == "" {
 		return err
 	}
-	return api.Errorf(api.Invalid, "this pre_start step would write to %s while job %s uses it", data, name).
-		WithHint("deploy again, or first run: orch stop %s", name)
+	return &exit.Fault{
+		Code: exit.Refused,
+		Err:  fmt.Errorf("this pre_start step would write to %s while job %s uses it", data, name),
+		Hint: "deploy again, or first run: orch stop " + name,
+	}
 }
 
 // stepsOfStopped returns the stored pre_start steps of each named job that is stopped or is a batch job.
