@@ -104,7 +104,11 @@ func (y *year) noteMove(c *call, d *data, home *machine, byHand bool) {
 	case c.has("--without-data"), plain, byHand, d.harmed:
 		d.accept(c, true)
 	case home.outOfReachSince(c.began):
-		d.accept(c, len(c.before.copies(d.volume)) == 0)
+		startsEmpty := len(c.before.copies(d.volume)) == 0
+		d.accept(c, startsEmpty)
+		if startsEmpty { // the new volume has copies only if a job asks for them, see noteWishes
+			d.lower(0)
+		}
 	}
 }
 

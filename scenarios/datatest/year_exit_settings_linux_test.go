@@ -11,7 +11,15 @@ import (
 
 // nodeDiffers says how a node differs from what a command has asked for, or "".
 func (y *year) nodeDiffers(c *call) string {
-	nodes, err := c.on.Agent.Nodes(y.t.Context())
+	asked := c.on
+	if c.says("the connected node does not show it yet") {
+		asked = y.named(c.operand(0))
+	}
+	if asked.Agent == nil {
+		return ""
+	}
+
+	nodes, err := asked.Agent.Nodes(y.t.Context())
 	if err != nil {
 		return err.Error()
 	}

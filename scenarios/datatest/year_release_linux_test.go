@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v4"
 
@@ -178,6 +179,7 @@ func (y *year) notReleased(c *call, v view) string {
 			continue
 		}
 		all := where(y.containers, func(o *container) bool { return o.spec.Labels.Job == j.Name && !o.on.gone && o.runs() })
+		all = where(all, func(o *container) bool { return !stopsSlowly(o, all, c.began) })
 		configured := slices.Contains(want.Configs, "conf") || slices.Contains(want.Volumes, "./conf:/conf:ro")
 		released := where(all, func(o *container) bool {
 			return o.spec.Image == want.Image && (!configured || configOf(o.spec) == c.ships.config)
@@ -192,4 +194,13 @@ func (y *year) notReleased(c *call, v view) string {
 		}
 	}
 	return ""
+}
+
+// stopsSlowly reports whether a running container has a successor among all, and an engine that was slow since a time. An update does not
+// wait for the exit of a replaced instance.
+func stopsSlowly(old *container, all []*container, since time.Time) bool {
+	isSuccessor := func(o *container) bool {
+		return o.spec.Labels.Slot == old.spec.Labels.Slot && o.spec.Labels.Epoch > old.spec.Labels.Epoch
+	}
+	return lastedUntil(old.on.slow, since) && slices.ContainsFunc(all, isSuccessor)
 }

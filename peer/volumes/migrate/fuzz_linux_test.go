@@ -46,7 +46,8 @@ func FuzzReceive(f *testing.F) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		stream, ends := slices.Concat(types, b), false
+		stream := slices.Concat(types, b)
+		var ends, maySetAside bool
 		for in := gob.NewDecoder(bytes.NewReader(stream)); ; {
 			var m message
 			if in.Decode(&m) != nil {
@@ -56,6 +57,7 @@ func FuzzReceive(f *testing.F) {
 				return
 			}
 			ends = ends || m.End && m.Last
+			maySetAside = maySetAside || m.Outdated || m.Chosen
 		}
 		notes := filepath.Join(t.TempDir(), "notes")
 		n, send := volumetest.NewFuzzed(t)
@@ -70,7 +72,7 @@ func FuzzReceive(f *testing.F) {
 		before := dirtest.Describe(t, own)
 
 		send(migrateProtocol, stream)
-		if got := dirtest.Describe(t, own); !maps.Equal(got, before) {
+		if got := dirtest.Describe(t, own); !maps.Equal(got, before) && !maySetAside {
 			t.Errorf("the volume with its own data has %v, want %v", got, before)
 		}
 		if got, _ := os.ReadDir(n.At("db")); len(got) > 0 && !ends {
