@@ -116,6 +116,7 @@
 //     progress may then continue from a copy.
 //   - a plain directory shared by several jobs, once the user has moved one of the jobs
 //   - a task's data after a plain directory is moved
+//   - the copies of a volume that replaces an abandoned one, unless a job asks for them
 //   - a stopped job's data after it moves to a node that has another volume with the same name
 //   - which existing volume a first task uses after orch volume create or orch move, or if the
 //     name was in use before
@@ -151,7 +152,9 @@
 //     paused at a canary, or overlapped with a fault or another command
 //   - whether a service is running after a deploy or project rollback leaves it unchanged. This
 //     applies if the service is outside the release or keeps its image.
-//   - whether a rollback keeps the image of a service that has only anonymous volumes
+//   - whether a rollback keeps the image of a service that has only anonymous volumes, or an image
+//     that has never run
+//   - whether a replaced instance has exited when a deploy ends, if its engine is slow
 //   - what a rollback restores after a removal or a fault
 //   - whether down -v deletes a volume that another program or orch volume create made on some
 //     node, or one that the Compose file no longer assigns to the selected services
