@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -203,14 +204,25 @@ func BenchmarkFalseDeaths(b *testing.B) {
 			ctx, l := startUnpluggable(b, nodes, cfg)
 			witness := l.Nodes()[0]
 			place(ctx, b, l, witness, sleeper("web", nodes), patience)
-			originals := runningPIDs(ctx, b, witness)
+			originals := tasksOf(ctx, b, witness, "web")
+			began := time.Now()
 
 			fault.play(ctx, b, l)
 			must(b, lab.Pause(ctx, 10*time.Second))
 
 			now := runningPIDs(ctx, b, witness)
-			stopped := slices.DeleteFunc(originals, func(pid int) bool { return slices.Contains(now, pid) })
-			b.ReportMetric(float64(countEvents(ctx, b, witness, api.EventNodeFailed)), "deaths")
+			stopped := slices.DeleteFunc(originals, func(task api.Task) bool { return slices.Contains(now, task.PID) })
+			for _, task := range stopped {
+				b.Logf("the original of %s was stopped:\n%s", task.ID, strings.Join(placementHistory(ctx, l, task.ID, began), "\n"))
+			}
+
+			// One node can declare a death that the others never hear of, so all are queried.
+			deaths := 0
+			for _, n := range l.Nodes() {
+				deaths += countEvents(ctx, b, n, api.EventNodeFailed)
+			}
+
+			b.ReportMetric(float64(deaths), "deaths")
 			b.ReportMetric(float64(countEvents(ctx, b, witness, api.EventNodeSilent)), "silences")
 			b.ReportMetric(float64(len(stopped)), "originals-stopped")
 		})
