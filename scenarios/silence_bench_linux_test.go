@@ -168,7 +168,8 @@ func unplugMachine(ctx context.Context, b *testing.B, o orchestrator, machines [
 	return took
 }
 
-// BenchmarkFalseDeaths counts how often a live node is declared dead or silent, and how many original tasks are stopped for that.
+// BenchmarkFalseDeaths counts how often any node declares a live node dead, how often the first node finds one silent, and how many
+// original tasks are stopped.
 func BenchmarkFalseDeaths(b *testing.B) {
 	const nodes, faultTime = 10, time.Minute
 	for _, fault := range []struct {
