@@ -77,6 +77,8 @@ type instance struct {
 	healthy     bool
 	hasFailed   bool // it has turned unhealthy, or follows a task that has failed
 	recovers    bool // it replaces a task on a node that was lost
+
+	isCheckedWorker bool
 }
 
 // instancesOf lists the containers of the job's wanted slots, including old instances.
@@ -108,6 +110,8 @@ func instancesOf(w *world.World, job *record.Job) []instance {
 			healthy:     task.WhyUnhealthy() == nil,
 			hasFailed:   hasFailed(task),
 			recovers:    task.AuctionKind.PresumesOwnerLost(),
+
+			isCheckedWorker: isCheckedWorker(spec, task),
 		})
 	}
 	return all
@@ -129,6 +133,7 @@ type sample struct {
 
 	awaitsPort bool          // the container has not listened yet
 	listenedAt time.Duration // its age when it began to listen; 0 if it did so at its first reading
+	wasIdle    bool          // it has been healthy and below its target after the usual warm-up
 }
 
 // measure returns the job's load, and remembers the readings for the next round.
@@ -140,7 +145,7 @@ func (m *meter) measure(w *world.World, job *record.Job, readings Readings) Load
 	overloads := m.overloadsOfFailedTasks(w, job)
 	var recovering []instance
 	for _, task := range instancesOf(w, job) {
-		current, known := m.sampleOf(task, readings, w.Now)
+		current, known := m.sampleOf(task, readings, job.Spec.Autoscale.CPU, w.Now)
 		past := m.slots[task.slot]
 		if known && showsDemand(task, current) {
 			past.noteDemand(job, task, current)
@@ -180,7 +185,7 @@ func (m *meter) measure(w *world.World, job *record.Job, readings Readings) Load
 }
 
 // sampleOf stores and returns the new sample of a container, and reports whether its use is known.
-func (m *meter) sampleOf(task instance, readings Readings, now time.Time) (current sample, known bool) {
+func (m *meter) sampleOf(task instance, readings Readings, target api.CPUs, now time.Time) (current sample, known bool) {
 	reading, responded := readings[task.Source]
 	if !responded {
 		return sample{}, false
@@ -197,6 +202,9 @@ func (m *meter) sampleOf(task instance, readings Readings, now time.Time) (curre
 		if last.awaitsPort && task.listens {
 			current.listenedAt = reading.Age
 		}
+
+		isIdle := task.healthy && reading.Age >= warmUp && current.use < target
+		current.wasIdle = last.wasIdle || isIdle
 	} else if reading.Age < warmUp {
 		current.use = cores(reading.CPU, max(reading.Age, Interval))
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 const (
@@ -32,9 +33,13 @@ func isAtWork(task instance, current sample, past *slotHistory) bool {
 	switch {
 	case !task.healthy:
 		return false
+	case current.wasIdle: // the start is over, even if a declared port never opens
+		return served >= warmUp
 	case current.awaitsPort:
 		return current.Age >= maxPortWait+task.startPeriod
 	case current.HasBacklog: // a generous start period must not keep clients waiting
+		return served >= warmUp
+	case task.isCheckedWorker: // an added worker is never idle, so its start period ends with its first successful check
 		return served >= warmUp
 	}
 	return served >= warmUp+task.startPeriod
@@ -60,6 +65,13 @@ func listensAsDeclared(spec *api.Job, openPorts string) bool {
 		}
 	}
 	return len(isOpen) == 0 || slices.Contains(isOpen, true)
+}
+
+// isCheckedWorker reports whether the task passes a health check, and neither declares nor opens a port. A server's check often passes
+// as soon as it listens, which says little about the rest of its start.
+func isCheckedWorker(spec *api.Job, task *record.Assignment) bool {
+	isServer := len(spec.Ports) > 0 || len(spec.Domains) > 0 || task.OpenPorts != ""
+	return !isServer && task.Health == runtime.Healthy
 }
 
 // hasFailed reports whether the slot's task has turned unhealthy, or is or was restarted after a failure.

@@ -88,6 +88,27 @@ func TestStartIsToldFromLoad(t *testing.T) {
 		}
 	}
 
+	// Tasks are idle between two ages, and otherwise use four times their target.
+	idleBetween := func(from, until time.Duration, rest func(moment)) func(moment) {
+		return func(m moment) {
+			busy := min(m.Age, from) + max(0, m.Age-until)
+			m.CPU = time.Millisecond + busy*40/100
+			rest(m)
+		}
+	}
+	checked := func(openPorts string) func(moment) {
+		return func(m moment) {
+			m.Health = runtime.Healthy
+			m.OpenPorts = openPorts
+		}
+	}
+	passesLate := func(m moment) {
+		checked("80")(m)
+		if m.second <= 50 {
+			m.Health = runtime.HealthStarting
+		}
+	}
+
 	for _, tt := range []struct {
 		name   string
 		spec   func(*api.Job)
@@ -103,6 +124,15 @@ func TestStartIsToldFromLoad(t *testing.T) {
 		{"a port never opens", port, closed, 305},
 		{"a start period", startPeriod, func(m moment) { m.HasClients = true }, 155},
 		{"clients wait during the start period", startPeriod, func(m moment) { m.HasBacklog = true }, 35},
+		{"idle during the start period", startPeriod, idleBetween(0, 45*time.Second, checked("80")), 55},
+		{"idle after a costly start", startPeriod, idleBetween(40*time.Second, 60*time.Second, checked("80")), 70},
+		{"idle only in the first seconds", startPeriod, idleBetween(0, 20*time.Second, checked("80")), 155},
+		{"idle only before its check passes", startPeriod, idleBetween(0, 45*time.Second, passesLate), 155},
+		{"idle, and a port never opens", port, idleBetween(0, 45*time.Second, closed), 55},
+		{"idle until a port opens", port, idleBetween(0, 55*time.Second, listensLate("")), 95},
+		{"a busy worker passes its check", startPeriod, checked(""), 35},
+		{"a busy server passes its check", startPeriod, checked("80"), 155},
+		{"a busy worker has no check", startPeriod, closed, 155},
 		{"restarts under load", startPeriod, restartInTurn(true, runtime.Healthy), 20},
 		{"a costly restart of idle tasks", port, restartIdle(false), 0},
 		{"clients wait after such a restart", port, restartIdle(true), 70},
