@@ -14,9 +14,10 @@ import (
 const (
 	deciders = 2 // how many nodes measure each job
 
-	stuckAfter = 10 * time.Minute // how long an obstacle lasts before it is reported
-	clearAfter = 30 * time.Second // how long it must be absent to count as over
-	restartGap = 2 * time.Minute  // the same for uncounted tasks, which use no CPU between restarts
+	stuckAfter  = 10 * time.Minute // how long an obstacle lasts before it is reported
+	unevenAfter = 2 * time.Minute  // the same for an uneven load at an ingress port
+	clearAfter  = 30 * time.Second // how long it must be absent to count as over
+	restartGap  = 2 * time.Minute  // the same for uncounted tasks, which use no CPU between restarts
 )
 
 // Deciders returns the nodes that measure the job, in the order of their turns.
@@ -73,8 +74,9 @@ type watch struct {
 	history  History
 	decision Decision
 
-	stuck   Stuck     // the latest obstacle
-	stuckAt time.Time // when it was last seen
+	stuck      Stuck     // the latest obstacle
+	stuckAt    time.Time // when it was last seen
+	isReported bool      // obstacles have lasted long enough; a change from one to another does not clear the alert
 }
 
 // Stuck says that an obstacle has kept a job from scaling for a long time.
@@ -124,18 +126,29 @@ func (wa *watch) step(w *world.World, job *record.Job, readings Readings, turn i
 	}
 	if w.Now.Sub(wa.stuckAt).Abs() > gap || wa.decision.Tasks > job.Replicas() {
 		wa.stuck = Stuck{Job: job.Spec.Name, Since: w.Now}
+		wa.isReported = false
 	}
 	if wa.decision.Obstacle != "" {
 		wa.stuck.Obstacle = wa.decision.Obstacle
 		wa.stuckAt = w.Now
+		wa.isReported = wa.isReported || w.Now.Sub(wa.stuck.Since) >= reportDelay(&job.Spec, wa.stuck.Obstacle)
 	}
 	return wa.decision
 }
 
-// StuckJobs lists the jobs that have had an obstacle for ten minutes, in no order.
+// reportDelay returns how long an obstacle lasts before it is reported. A pool of connections at an ingress port stays with its
+// overloaded task, and requests fail meanwhile. Elsewhere, an uneven load may be one long piece of work.
+func reportDelay(spec *api.Job, obstacle Obstacle) time.Duration {
+	if obstacle == Uneven && slices.ContainsFunc(spec.Ports, api.Port.Ingress) {
+		return unevenAfter
+	}
+	return stuckAfter
+}
+
+// StuckJobs lists the jobs that have had an obstacle for longer than [reportDelay], in no order.
 func (s *Scaler) StuckJobs() (jobs []Stuck) {
 	for _, wa := range s.watches {
-		if wa.stuck.Obstacle != "" && wa.stuckAt.Sub(wa.stuck.Since) >= stuckAfter {
+		if wa.isReported {
 			jobs = append(jobs, wa.stuck)
 		}
 	}
