@@ -13,8 +13,9 @@ import (
 // An engine whose own disk hangs passes all checks, but starts nothing. A service that is down must not wait for the start timeout
 // on such a node. The next attempt is an ordinary one, so a task that starts slowly everywhere is given up only once.
 
-// stallTime is how long the start of a repair may make no progress.
-const stallTime = 20 * time.Second
+// stallTime is how long the start of a repair may make no progress. A slow engine looks like a hung one, and a small host can need half
+// a minute to start a container.
+const stallTime = time.Minute
 
 // failStalledRepair fails the attempt that a flow is starting, if it is a stalled repair that another node could take.
 func (t *Tasks) failStalledRepair(f *taskFlow, now time.Time) {

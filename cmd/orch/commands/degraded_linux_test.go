@@ -52,9 +52,28 @@ func testStalledRepair(t *testing.T, bug planted.Bug, want int) {
 		o.Within(time.Minute, "the hung node wins", peertest.Is(func() *peertest.Node { return o.OwnerOf("web.0") }, o.Nodes[1]))
 		o.orch("node resume n0", exit.Done)
 
-		o.Pass(25 * time.Second)
+		o.Pass(65 * time.Second)
 		o.Holds("the tasks move, except with the bug", peertest.Running(want, "web", o.Nodes[0]))
 	})
+}
+
+func TestSlowRepairIsNotGivenUp(t *testing.T) {
+	for _, startTime := range []time.Duration{25 * time.Second, 55 * time.Second} {
+		t.Run(startTime.String(), func(t *testing.T) {
+			onSmallNodes(t, 3, func(_ *testing.T, o *operator) {
+				o.orch("node cordon n0 n1", exit.Done)
+				o.orch("run --name web -n 2 v1", exit.Done)
+				o.orch("node resume n0 n1", exit.Done)
+				o.Script(fake.Behaviour{StartTakes: startTime, Detached: true})
+
+				crashed := o.Now()
+				o.Crash(o.Nodes[2])
+				o.Within(startTime+15*time.Second, "the first attempts serve", peertest.Running(2, "web", o.Live()...))
+				o.Pass(2 * time.Minute)
+				o.WantStarts(crashed, 2, "no other attempt follows")
+			})
+		})
+	}
 }
 
 func TestScheduledRunWithoutItsRegistry(t *testing.T) {
