@@ -69,9 +69,10 @@ func (s *State) wasSpread(container *action.Container) bool {
 	return s.isReplacementReady(s.Jobs.Get(attempt.Key.Job), attempt)
 }
 
-// mayFinish reports whether an old instance of a wanted slot may keep running for its open requests.
+// mayFinish reports whether an old instance of a wanted slot may keep running for its open requests. An unhealthy one must stop,
+// because a pool of connections would keep sending it requests that fail.
 func (s *State) mayFinish(container *action.Container, finishing world.Finishing) bool {
-	if !finishing.AwaitsRequests() {
+	if !finishing.AwaitsRequests() || container.Health == runtime.Unhealthy {
 		return false
 	}
 

@@ -22,6 +22,8 @@ func TestMayFinish(t *testing.T) {
 		{"just in time", func(s *State, _ *world.Finishing) { s.Now = s.Now.Add(FinishTime - time.Second) }, true},
 		{"timed out", func(s *State, _ *world.Finishing) { s.Now = s.Now.Add(FinishTime) }, false},
 		{"clock set back", func(s *State, _ *world.Finishing) { s.Now = s.Now.Add(-FinishTime) }, false},
+		{"unhealthy", func(s *State, _ *world.Finishing) { s.Containers[0].Health = runtime.Unhealthy }, false},
+		{"health not known yet", func(s *State, _ *world.Finishing) { s.Containers[0].Health = runtime.HealthStarting }, true},
 		{"drain", func(s *State, _ *world.Finishing) { s.Evacuating = true }, false},
 		{"new job version", func(s *State, _ *world.Finishing) { s.Jobs.Get("web").Stamp.Minor++ }, false},
 		{"new template", func(s *State, _ *world.Finishing) { s.Jobs.Get("web").Hash = "next" }, false},
@@ -34,12 +36,13 @@ func TestMayFinish(t *testing.T) {
 		state := State{
 			Now:                time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC),
 			Jobs:               index.MapOf(map[string]*record.Job{"web": job}),
+			Containers:         []action.Container{container},
 			HasBusyConnections: func(id string) bool { return id == container.ID },
 		}
 		finishing := world.Finishing{Since: state.Now, WasSpread: true, JobVersion: job.Version()}
 
 		tt.change(&state, &finishing)
-		if got := state.mayFinish(&container, finishing); got != tt.want {
+		if got := state.mayFinish(&state.Containers[0], finishing); got != tt.want {
 			t.Errorf("%s: got %t, want %t", tt.name, got, tt.want)
 		}
 	}

@@ -1,14 +1,17 @@
 package requests_test
 
 import (
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
+	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
 
@@ -50,6 +53,15 @@ func TestSpreadWaitsForBusyConnections(t *testing.T) {
 	for name, endWait := range map[string]func(*spreading){
 		"they become idle": func(s *spreading) { s.idle.Store(true) },
 		"a drain":          func(s *spreading) { s.Did(s.source.Agent.DrainNode(s.T.Context(), "self", api.Draining{})) },
+		"it turns unhealthy": func(s *spreading) {
+			containers, err := s.source.Engine.List(s.T.Context())
+			testkit.Must(s.T, err)
+			for _, container := range containers {
+				if s.OwnerOf(fmt.Sprint("web.", container.Labels.Slot)) == s.target {
+					s.source.Engine.SetHealth(container.ID, runtime.Unhealthy, "status 500")
+				}
+			}
+		},
 		"ten minutes": func(s *spreading) {
 			s.Pass(9*time.Minute + 30*time.Second)
 			s.wantFinishing()
