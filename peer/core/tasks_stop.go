@@ -111,9 +111,16 @@ func (t *Tasks) watchStop(stop *stopRun, local *reconcile.State) {
 	}
 }
 
-// noteStoppedJob remembers if the job of a stopping container is stopped. The job's next start then waits for the exit, as in Docker.
+// noteStoppedJob remembers if the job of a stopping container is stopped or scaled to zero. The job's next start then waits for the
+// exit, as in Docker.
 func (t *Tasks) noteStoppedJob(container *action.Container) {
-	if job := t.index.Job(container.Labels.Job); job == nil || !job.Stopped {
+	job := t.index.Job(container.Labels.Job)
+	if job == nil {
+		return
+	}
+
+	scaledToZero := !job.Lifecycle().Global && job.Replicas() == 0
+	if !job.Stopped && !scaledToZero {
 		return
 	}
 

@@ -1,6 +1,7 @@
 package commands_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -63,7 +64,6 @@ func TestCommandsBesideAStop(t *testing.T) {
 		{"update worker --image v2", "update worker --image v3", 3},
 		{"update worker --image v2", "rollback worker", 3},
 		{"update worker --image v2", "restart -d worker.0", 2},
-		{"scale -d worker=0", "scale worker=1", 2},
 		{"restart -d worker.0", "update worker --image v2", 2},
 	} {
 		t.Run(tt.second, func(t *testing.T) {
@@ -101,6 +101,8 @@ func TestStartAwaitsAStop(t *testing.T) {
 		"stopped":               {"", "stop -d worker", "restart -d worker"},
 		"global":                {"--type global", "stop -d worker", "restart -d worker"},
 		"scratch":               {"-v cache:/d --scratch /d", "scale -d worker=0", "scale -d worker=1"},
+		"scaled to zero":        {"", "scale -d worker=0", "scale -d worker=1"},
+		"autoscaled to zero":    {"--autoscale max=2,cpu=1", "scale -d worker=0", "scale -d worker=1"},
 		"recreated":             {first, "rm -d worker", "run -d --name worker " + first + " v1"},
 		"withdrawn with data":   {"-v data:/d", update, "rollback -d worker"},
 		"withdrawn with a port": {"-p 8080:80", update, "rollback -d worker"},
@@ -119,6 +121,39 @@ func TestStartAwaitsAStop(t *testing.T) {
 				o.Pass(time.Minute)
 				o.WantStarts(began, 1, "the old instance has exited")
 				o.runs("worker", "v1")
+			})
+		})
+	}
+}
+
+func TestScalingUpBesideAStop(t *testing.T) {
+	for name, tt := range map[string]struct {
+		replicas int
+		flags    string
+		pause    time.Duration
+		starts   int
+	}{
+		"the only worker, at once":    {1, "--on-partition freeze", 50 * time.Millisecond, 0},
+		"the only worker, later":      {1, "--on-partition freeze", 5 * time.Second, 0},
+		"the only worker, not frozen": {1, "", 5 * time.Second, 0},
+		"one of two frozen workers":   {2, "--on-partition freeze", 5 * time.Second, 0},
+		"one of two ordinary workers": {2, "", 5 * time.Second, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onSmallNodes(t, 3, func(_ *testing.T, o *operator) {
+				o.Script(fake.Behaviour{StopTakes: 25 * time.Second})
+				o.orch(fmt.Sprintf("run --name worker --stop-timeout 1m -n %d %s v1", tt.replicas, tt.flags), exit.Done)
+				o.Pass(time.Second)
+
+				began := o.Now()
+				o.orch(fmt.Sprintf("scale -d worker=%d", tt.replicas-1), exit.Done)
+				o.Pass(tt.pause)
+				o.orch(fmt.Sprintf("scale -d worker=%d", tt.replicas), exit.Done)
+				o.Pass(15 * time.Second)
+				o.WantStarts(began, tt.starts, "the old instance still runs")
+
+				o.Pass(15 * time.Second)
+				o.Holds("only the wanted tasks run", peertest.Running(tt.replicas, "worker", o.Nodes...))
 			})
 		})
 	}

@@ -48,7 +48,7 @@ type State struct {
 	Busy                map[record.SlotKey]bool     // the slots that an action in progress blocks
 	OldInstanceRestarts map[record.SlotKey]Restarts // how often the old instance of a slot was restarted
 	StopRequested       map[string]time.Time        // when this run of the agent first told a container to stop, by its ID
-	StoppedWithJob      map[string]bool             // the containers that were stopping while their whole job was stopped, by ID
+	StoppedWithJob      map[string]bool             // the containers that were stopping while their job wanted no task at all, by ID
 	SeenHealthy         map[string]time.Time        // the start of each container that has been healthy since, by its ID
 	Finishing           map[string]world.Finishing  // the old instances that are finishing their work, by container ID
 

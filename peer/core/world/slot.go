@@ -147,7 +147,13 @@ func mustExitFirst(job *record.Job, task *record.Assignment) bool {
 	if task.State != api.Stopping {
 		return false
 	}
-	return job.Spec.StopFirst() || task.Preempted()
+	if job.Spec.StopFirst() || task.Preempted() {
+		return true
+	}
+
+	// A task that may rely on being the only instance waits if it was stopped or scaled away, and is now wanted again.
+	mayRelyOnBeingAlone := job.Spec.Frozen() || isSingleWorker(&job.Spec)
+	return mayRelyOnBeingAlone && task.ReasonKind == reason.KindNotWanted
 }
 
 // conditionAtMostOnce implements [World.Condition] for a task that must never start twice. The task gets another node

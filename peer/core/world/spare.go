@@ -188,15 +188,13 @@ func (w *World) mayRunTwice(job *record.Job) bool {
 	}
 
 	sharesNetwork := spec.NetworkOf() != "" || w.Sidecars != nil && len(w.Sidecars(spec.Name)) > 0
-	if sharesNetwork {
-		return false
-	}
-	if spec.MaxTasks() > 1 {
-		return true
-	}
+	return !sharesNetwork && !isSingleWorker(spec)
+}
 
-	// A single task qualifies only if it serves clients. A single worker may rely on being the only one.
-	return slices.ContainsFunc(spec.Domains, api.Domain.ReachesTasks) || slices.ContainsFunc(spec.Ports, api.Port.Ingress)
+// isSingleWorker reports whether the job is a service with one task that serves no clients. Such a task may rely on being the only one.
+func isSingleWorker(spec *api.Job) bool {
+	servesClients := slices.ContainsFunc(spec.Domains, api.Domain.ReachesTasks) || slices.ContainsFunc(spec.Ports, api.Port.Ingress)
+	return spec.Type == api.ServiceJob && spec.MaxTasks() <= 1 && !servesClients
 }
 
 // isStateless reports whether a task can be replaced at once: it has no data, and its job does not ask to wait for the
