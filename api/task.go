@@ -157,6 +157,9 @@ type Task struct {
 	Finishing []FinishingInstance `json:"finishing,omitempty"`
 	// Stacked is true if an update has moved the task to the node of another replica, which it still shares.
 	Stacked bool `json:"stacked,omitempty"`
+	// AtNodeLimit is true if an update stopped the task's predecessor first, because max_per_node left no node for both. It is
+	// omitted if a node up to version 0.8.0 responds or runs the task.
+	AtNodeLimit bool `json:"at_node_limit,omitempty"`
 }
 
 // FinishingInstance is an earlier attempt of a task that gets no new connections, and is finishing its work.

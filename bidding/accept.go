@@ -77,6 +77,7 @@ type Verdict struct {
 	Accept          bool
 	AlreadyAccepted bool         // the node has accepted this epoch before, so there is nothing to store
 	StopFirst       bool         // the old instance on this node must be gone before the new one starts
+	AtNodeLimit     bool         // the job's limit per node is the reason for StopFirst
 	Victims         []Victim     // the tasks to preempt before the new instance starts
 	Refusal         *api.Refusal // why the slot was not accepted
 
@@ -247,6 +248,7 @@ func decideByCapacity(slot AwardSlot, view SlotView, b Bidder) Verdict {
 // decideReplacement accepts or refuses a task whose old instance runs on this node. If possible, the new instance starts
 // beside the old one. Otherwise the old one is stopped first.
 func decideReplacement(claim Claim, slot AwardSlot, view SlotView, b Bidder) Verdict {
+	verdict := Verdict{Accept: true, StopFirst: true}
 	mayOverlap := !view.Job.StopFirst()
 	if mayOverlap {
 		refusal := b.checkFitWithoutStopping(claim, slot.PrecedingAwards)
@@ -256,12 +258,15 @@ func decideReplacement(claim Claim, slot AwardSlot, view SlotView, b Bidder) Ver
 		if !slot.StopFirst {
 			return Verdict{Refusal: refusal} // the award does not permit stopping the old instance
 		}
+
+		// A host port allows only one task per node, whatever the job's limit is.
+		verdict.AtNodeLimit = refusal.Code == CodeMaxPerNode && len(view.Job.HostPorts()) == 0
 	}
 
 	if refusal := b.checkFitInsteadOfOld(claim); refusal != nil {
 		return Verdict{Refusal: refusal}
 	}
-	return Verdict{Accept: true, StopFirst: true}
+	return verdict
 }
 
 // decideNewInstance accepts or refuses a task that does not run on this node yet. If the task does not fit, it may be

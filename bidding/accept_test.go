@@ -162,7 +162,7 @@ func TestConsider(t *testing.T) {
 			old(s, small)
 			mayHaveTwo(s, 2)
 			s.slot.StopFirst = true
-		}, want: bidding.Verdict{Accept: true, StopFirst: true}},
+		}, want: bidding.Verdict{Accept: true, StopFirst: true, AtNodeLimit: true}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

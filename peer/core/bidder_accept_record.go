@@ -25,6 +25,7 @@ func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict biddi
 		notePredecessor(w, job, assignment, previous)
 		bd.inheritHistory(assignment, previous, w.Now)
 		assignment.Stacked = stacksByUpdate(w, job, assignment, previous)
+		assignment.AtNodeLimit = verdict.AtNodeLimit && previous.IsHealthy()
 	}
 
 	assignment.Writers.ColdStart = bd.cfg.FindsWriters && policy.IsColdStart(job, previous)

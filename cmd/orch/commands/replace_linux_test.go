@@ -154,6 +154,35 @@ func TestReplacementDoesNotWaitInVain(t *testing.T) {
 	}
 }
 
+func TestUpdateWarnsOfTheNodeLimit(t *testing.T) {
+	for _, tt := range []struct {
+		name, flags string
+		warns       bool
+	}{
+		{"every node is at the limit", "-n 2 --max-per-node 1", true},
+		{"a node is free", "-n 1 --max-per-node 1", false},
+		{"the limit allows another task", "-n 2 --max-per-node 2", false},
+		{"stop-first was requested", "-n 2 --max-per-node 1 --update-order stop-first", false},
+		{"a host port has the same effect", "-n 2 --max-per-node 1 -p mode=host,published=8080,target=80", false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			onSmallNodes(t, 2, func(t *testing.T, o *operator) {
+				o.orch("run --name web --update-monitor 1s "+tt.flags+" v1", exit.Done)
+
+				got := o.orch("update web --image v2", exit.Done)
+				if strings.Contains(got.Err, "web.0-1 had downtime: the limit per node") != tt.warns {
+					t.Errorf("got %q, want a warning: %t", got.Err, tt.warns)
+				}
+				o.Says("web.0", func(task api.Task) bool { return task.AtNodeLimit == tt.warns })
+
+				if got := o.orch("update web --label team=shop", exit.Done); strings.Contains(got.Err, "downtime") {
+					t.Errorf("got %q for a change that replaces no task, want no warning", got.Err)
+				}
+			})
+		})
+	}
+}
+
 // runPair starts two healthy tasks of web, on n1 and n2.
 func (o *operator) runPair(flags string) {
 	o.orch("node cordon n0 n3 n4", exit.Done)

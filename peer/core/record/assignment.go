@@ -130,6 +130,8 @@ type Assignment struct {
 	Move bidding.MovePurpose `json:"move,omitzero"`
 	// Stacked means that an update has moved the task from a node of its own to the node of another replica.
 	Stacked bool `json:"stacked,omitempty"`
+	// AtNodeLimit means that an update has stopped a healthy task first, because the job's limit per node ruled out a second instance.
+	AtNodeLimit bool `json:"at_node_limit,omitempty"`
 
 	Key        SlotKey      `json:"-"`
 	Stamp      gossip.Stamp `json:"-"`

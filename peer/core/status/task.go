@@ -224,6 +224,7 @@ func copyAssignmentFields(w *world.World, task *api.Task, job *record.Job, assig
 	task.ExitCode = assignment.ExitCode
 	task.Unproven = assignment.BlocksUpdate(job)
 	task.LackedCapacity = assignment.LackedCapacity()
+	task.AtNodeLimit = assignment.AtNodeLimit
 	task.Stacked = assignment.Stacked && w.SharesNodeWithSibling(job, assignment)
 	task.Over = assignment.WillNotRestart(job)
 

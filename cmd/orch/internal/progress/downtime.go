@@ -12,17 +12,27 @@ func (j *Job) warnOfStacking(s Status) {
 	}
 }
 
-// warnOfDowntime names the tasks that this change has stopped before their replacements started, for lack of capacity.
+// warnOfDowntime names the tasks that this change has stopped before their replacements started, for lack of capacity or because of
+// the job's limit per node.
 func (j *Job) warnOfDowntime(s Status) {
-	var indexes []int
+	var lackedCapacity, atNodeLimit []int
 	for _, task := range s.Tasks {
-		if task.LackedCapacity && len(s.Old) > 0 && !s.Old[task.TemplateHash] {
-			indexes = append(indexes, task.Index)
+		wasUpdated := len(s.Old) > 0 && !s.Old[task.TemplateHash]
+		switch {
+		case !wasUpdated:
+		case task.LackedCapacity:
+			lackedCapacity = append(lackedCapacity, task.Index)
+		case task.AtNodeLimit:
+			atNodeLimit = append(atNodeLimit, task.Index)
 		}
 	}
 
-	if len(indexes) > 0 {
+	if len(lackedCapacity) > 0 {
 		j.Report().Warnf("%s.%s had downtime: no node had capacity to start the new task before the old one stopped. "+
-			"To avoid this, keep capacity free for one more task", j.Name, Indexes(indexes))
+			"To avoid this, keep capacity free for one more task", j.Name, Indexes(lackedCapacity))
+	}
+	if len(atNodeLimit) > 0 {
+		j.Report().Warnf("%s.%s had downtime: the limit per node (--max-per-node) kept the new task from starting before the old one stopped. "+
+			"To avoid this, raise the limit or add a node", j.Name, Indexes(atNodeLimit))
 	}
 }
