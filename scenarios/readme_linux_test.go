@@ -15,15 +15,11 @@ func TestReadme(t *testing.T) {
 	parallel(t)
 	ctx := deadline(t, 3*patience)
 
-	_, quickStart, _ := strings.Cut(testkit.Read(t, "../README.md"), "\n## Quick start\n")
-	quickStart, _, _ = strings.Cut(quickStart, "\n## ")
-	blocks := blocksOf(quickStart)
-	if len(blocks) != 8 {
-		t.Fatalf("got %d blocks in the quick start, want 8", len(blocks))
-	}
-	build, agents, listNodes, submit := blocks[0].text, commandsIn(t, blocks[1].text, 2), blocks[2].text, blocks[3].text
-	kill, showRepair, cleanUp, experiment := blocks[4].text, blocks[5].text, blocks[6].text, blocks[7].text
+	blocks := readmeBlocks(t, "Quick start", 9)
+	build, agents, listNodes, submit := blocks[0], commandsIn(t, blocks[1], 2), blocks[2], blocks[3]
+	kill, showRepair, cleanUp, submitProcess, experiment := blocks[4], blocks[5], blocks[6], blocks[7], blocks[8]
 	start, join := agents[0], agents[1]
+	cleanUp = strings.Replace(cleanUp, "$!", "$(cat "+backgroundPID+")", 1) // each command has a shell of its own
 	says(t, "the first command", build, "make build") // the Makefile has run it for this test
 
 	host := newNetwork(t).machine("laptop", "192.168.1.9/24")
@@ -42,6 +38,8 @@ func TestReadme(t *testing.T) {
 	host.replay(ctx, listNodes)
 	host.replay(ctx, submit)
 	says(t, "orch ps", host.types(ctx, "orch ps").stdout, " n1    running ", " n2    running ")
+	host.must("orch status")
+	host.explains(ctx, readmeBlocks(t, "How it works", 2)[1])
 
 	// A process with the command line of another cluster's agent has to survive the kill.
 	const bystander = "orch join 127.0.0.1 --name n2 --data-dir /srv/orch-n2 --ports 7090"
@@ -70,12 +68,56 @@ func TestReadme(t *testing.T) {
 		t.Errorf("after the cleanup: got the containers and networks\n%swant none", left.stdout)
 	}
 
+	// The variant without Docker has no port forward to stop.
+	const drivers = " --drivers process"
+	host.must("rm -r ~/orch-n1 ~/orch-n2")
+	host.begin(ctx, start+drivers)
+	host.prints(ctx, "orch nodes", 1, " ready ")
+	must(t, host.shell(ctx, join+drivers).Start())
+	host.prints(ctx, "orch nodes", 2, " ready ")
+	host.must(submitProcess)
+	host.must("orch wait web && orch status")
+	host.must(kill)
+	host.prints(ctx, "orch ps", 2, " n1    running ")
+	host.must("orch rm web && orch leave --force")
+	host.ends(engineTime)
+
 	// The test is root already. It runs the experiment only once, which is too few runs for the README's confidence interval.
 	run := exchangesOf(experiment)[0]
 	result := host.types(ctx, "cd && "+strings.TrimPrefix(run.command, "sudo ")+" --repeat 1")
 	repaired := regexp.MustCompile(`repaired +1 +[\d.]+ m?s`).MatchString(result.stdout)
 	if result.code != 0 || !repaired || firstMissing(run.shown[:1], result.stdout) != "" {
 		t.Errorf("the experiment: got exit code %d and\n%swant 0, the README's columns and a repair time", result.code, result.stdout)
+	}
+}
+
+// readmeBlocks returns the code blocks of a section of the README.
+func readmeBlocks(t *testing.T, heading string, want int) (texts []string) {
+	t.Helper()
+	_, section, _ := strings.Cut(testkit.Read(t, "../README.md"), "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	for _, block := range blocksOf(section) {
+		texts = append(texts, block.text)
+	}
+
+	if len(texts) != want {
+		t.Fatalf("got %d blocks under %q, want %d", len(texts), heading, want)
+	}
+	return texts
+}
+
+// explains runs the command of a console block with bids, and compares the output apart from its numbers.
+func (m *machine) explains(ctx context.Context, console string) {
+	m.t.Helper()
+	digits := regexp.MustCompile(`\d`)
+	example := exchangesOf(console)[0]
+	for i, line := range example.shown {
+		example.shown[i] = digits.ReplaceAllString(line, "0")
+	}
+
+	got := m.types(ctx, example.command).stdout
+	if firstMissing(example.shown, digits.ReplaceAllString(got, "0")) != "" {
+		m.t.Errorf("%s: got\n%swant lines like %q", example.command, got, example.shown)
 	}
 }
 
@@ -120,11 +162,19 @@ func (m *machine) haveStandIn(image, steps string) {
 	m.must(fmt.Sprintf("docker create --name base tiny:1 %s && docker commit base %s && docker rm base", steps, image))
 }
 
+// backgroundPID is the file with the process ID of the command that a console block has started in the background.
+const backgroundPID = "/run/background"
+
 // replay runs the commands of a console block, and checks that they print the lines that the block shows. Either node may win an
 // auction, so n1 and n2 count as equal.
 func (m *machine) replay(ctx context.Context, console string) {
 	m.t.Helper()
 	for _, e := range exchangesOf(console) {
+		if command, inBackground := strings.CutSuffix(e.command, " &"); inBackground {
+			must(m.t, m.shell(ctx, "echo $$ >"+backgroundPID+"; exec "+command).Start())
+			continue
+		}
+
 		for i, line := range e.shown {
 			e.shown[i] = strings.ReplaceAll(line, "n2", "n1")
 		}
