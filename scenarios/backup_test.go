@@ -14,10 +14,18 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
-// TestBackupOfLastRelease backs up a cluster beside a running agent of the last release, and restores it while that cluster goes on.
+// TestBackupOfLastRelease backs up a cluster beside a running agent of the latest release, and restores it while that cluster keeps
+// running. It repeats that with 0.3.0, which has no backups of its own.
 func TestBackupOfLastRelease(t *testing.T) {
+	t.Parallel() // its subtests take turns
+	for _, release := range []releasetest.Release{releasetest.V03, releasetest.Latest} {
+		t.Run(release.Version, func(t *testing.T) { backUpBeside(t, release) })
+	}
+}
+
+func backUpBeside(t *testing.T, release releasetest.Release) {
 	parallel(t)
-	ctx, old, _ := startOld(t, releasetest.V03.Binary(t))
+	ctx, old, _ := startOld(t, release.Binary(t))
 	live := old.Nodes()[1]
 	must(t, live.Service().SetSecret(ctx, "password", []byte("hunter2")))
 	place(ctx, t, old, live, sleeper("web", 2), patience)

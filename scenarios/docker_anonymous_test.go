@@ -63,7 +63,7 @@ var anonymousPaths = map[string]string{
 // tasks.
 func TestAnonymousVolumesAfterUpgrade(t *testing.T) {
 	t.Parallel() // its subtests take turns
-	for _, release := range releasetest.Since(releasetest.V05) {
+	for _, release := range []releasetest.Release{releasetest.V05, releasetest.Latest} {
 		t.Run(release.Version, func(t *testing.T) { upgradeWithAnonymousVolumes(t, release) })
 	}
 }

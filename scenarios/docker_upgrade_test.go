@@ -6,8 +6,10 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -116,8 +118,20 @@ func (c *copied) awaitCopies() time.Time {
 // between both releases in both directions, a task moves between them, and each earlier moment can still be restored.
 func TestDockerUpgradeWithCopies(t *testing.T) {
 	t.Parallel() // its subtests take turns
-	for _, release := range releasetest.Since(releasetest.V03) {
+	for _, release := range []releasetest.Release{releasetest.V03, releasetest.Latest} {
 		t.Run(release.Version, func(t *testing.T) { upgradeWithCopies(t, release) })
+	}
+}
+
+// TestDockerUpgradeFromOtherReleases repeats TestDockerUpgradeWithCopies and TestAnonymousVolumesAfterUpgrade for the releases that they
+// leave out.
+func TestDockerUpgradeFromOtherReleases(t *testing.T) {
+	t.Parallel() // its subtests take turns
+	for _, release := range releasetest.Between(releasetest.V03) {
+		t.Run("copies of "+release.Version, func(t *testing.T) { upgradeWithCopies(t, release) })
+	}
+	for _, release := range releasetest.Between(releasetest.V05) {
+		t.Run("anonymous volumes of "+release.Version, func(t *testing.T) { upgradeWithAnonymousVolumes(t, release) })
 	}
 }
 
@@ -181,4 +195,83 @@ func upgradeWithCopies(t *testing.T, release releasetest.Release) {
 	upgrade(n3)
 	restores(n2)
 	types(0, "volume", "verify", "data")
+}
+
+// TestDockerDeletedDataAcrossReleases checks that a deleted volume and the snapshots that a move has saved can be restored after an upgrade
+// from the latest release, and after a downgrade to it.
+func TestDockerDeletedDataAcrossReleases(t *testing.T) {
+	t.Parallel() // its subtests take turns
+
+	// To the lab, an empty path means this build.
+	t.Run("upgrade", func(t *testing.T) { restoreWithOtherBinary(t, releasetest.Latest.Binary(t), "") })
+	t.Run("downgrade", func(t *testing.T) { restoreWithOtherBinary(t, "", releasetest.Latest.Binary(t)) })
+}
+
+// restoreWithOtherBinary deletes data on nodes that run one binary, and restores it after they have switched to another.
+func restoreWithOtherBinary(t *testing.T, before, after string) {
+	idle := parallelLong(t)
+	var switched atomic.Bool
+	first, second := map[string]string{"rows": "first"}, map[string]string{"rows": "second"}
+	c := startCopied(t, 2, lab.Config{BinaryOf: func(string) string {
+		if switched.Load() {
+			return after
+		}
+		return before
+	}}, 10*time.Second, first)
+	n1, n2 := c.Nodes()[0], c.Nodes()[1]
+	types := typist(c.ctx, t, c.Lab, n1)
+	idle()
+
+	// The only copy becomes the primary, so the move saves its snapshots.
+	firstCopiedAt := c.awaitCopies()
+	c.write(n1, second)
+	c.awaitCopies()
+	types(0, "move", "db.0", n2.Name)
+
+	types(0, "volume", "create", "notes", "--node", n1.Name)
+	testkit.Write(t, filepath.Join(c.dir(n1, "notes"), "note"), "deleted by mistake")
+	types(0, "volume", "rm", "notes")
+	volume := c.awaitDeleted("notes", api.DeletedKindVolume)
+	snapshots := c.awaitDeleted("data", api.DeletedKindSnapshots)
+
+	switched.Store(true)
+	for _, n := range c.Nodes() {
+		must(t, c.Terminate(c.ctx, n))
+		bringBack(c.ctx, t, c.Lab, n)
+	}
+
+	for _, want := range []api.DeletedVolume{volume, snapshots} {
+		got := c.awaitDeleted(want.Volume, want.Kind)
+		sameSnapshots := slices.EqualFunc(got.Snapshots, want.Snapshots, time.Time.Equal)
+		sameExpiry := got.ExpiresAt.Sub(want.ExpiresAt).Abs() < time.Hour // the time without an agent does not count
+		if got.Name != want.Name || !got.DeletedAt.Equal(want.DeletedAt) || !sameSnapshots || !sameExpiry {
+			t.Errorf("got the deleted data %+v, want %+v", got, want)
+		}
+	}
+
+	types(0, "volume", "restore", volume.Name, "--as", "notes")
+	c.has(n1, "notes", map[string]string{"note": "deleted by mistake"})
+	_, err := n2.Service().CreateVolume(c.ctx, api.VolumeCreation{Name: "earlier", From: snapshots.Name, At: &firstCopiedAt})
+	must(t, err)
+	c.has(n2, "earlier", first)
+	c.has(n2, "data", second)
+}
+
+// awaitDeleted waits until a node lists deleted data of a volume with the given kind, and returns it.
+func (c *copied) awaitDeleted(volume, kind string) (found api.DeletedVolume) {
+	c.t.Helper()
+	eventually(c.ctx, c.t, "a node keeps deleted data of "+volume, engineTime, func(ctx context.Context) error {
+		all, err := c.Nodes()[0].Service().(api.DeletedVolumeKeeper).DeletedVolumes(ctx)
+		if err != nil {
+			return err
+		}
+
+		at := slices.IndexFunc(all.Volumes, func(v api.DeletedVolume) bool { return v.Volume == volume && v.Kind == kind })
+		if at < 0 {
+			return fmt.Errorf("got %+v, want the kind %s", all, kind)
+		}
+		found = all.Volumes[at]
+		return nil
+	})
+	return found
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -31,10 +32,11 @@ var (
 	V05 = Release{Version: "0.5.0", Commit: "86117bd6", Format: 5}
 	V06 = Release{Version: "0.6.0", Commit: "60228d83", Format: 5}
 	V07 = Release{Version: "0.7.0", Commit: "4109cc81", Format: 6}
+	V08 = Release{Version: "0.8.0", Commit: "0d0d43e7", Format: 6}
 )
 
 // All lists the releases, oldest first.
-var All = []Release{V01, V02, V03, V04, V05, V06, V07}
+var All = []Release{V01, V02, V03, V04, V05, V06, V07, V08}
 
 // Latest is the most recent release.
 var Latest = All[len(All)-1]
@@ -47,6 +49,13 @@ func Since(first Release) []Release {
 		}
 	}
 	return nil
+}
+
+// Between returns the releases after first and before [Latest]. A test that is too slow to run for every release in CI runs these in make
+// test-stores.
+func Between(first Release) []Release {
+	later := Since(first)[1:]
+	return slices.DeleteFunc(slices.Clone(later), func(r Release) bool { return r == Latest })
 }
 
 // ErrNoHistory means that the checkout does not have the commit of a release.
