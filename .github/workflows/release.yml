@@ -23,8 +23,11 @@ jobs:
           fi
       - uses: actions/setup-go@v5
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x
+          check-latest: true # the newest patch has the security fixes
           cache: false # what is published is built from the source alone
+      # This step also fails if it cannot reach the database of advisories.
+      - run: make vuln
       - run: make dist
       - name: Publish
         env:
