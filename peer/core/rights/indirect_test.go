@@ -75,6 +75,17 @@ func TestNamesOfOtherProjects(t *testing.T) {
 	}.run(t)
 }
 
+// A stopped job answers no client, so the next holder of its name is the one that clients reach.
+func TestStoppedHolderDoesNotHideTheRunningOne(t *testing.T) {
+	db, joined := job("shop", "db"), job("shop", "db", on("shared"))
+	running, wiki := job("blog", "db", on("shared")), job("wiki", "app", on("shared"))
+	older, olderStopped := job("news", "db", on("shared")), job("news", "db", on("shared"), stopped)
+	storeCases{
+		"the oldest holder is stopped": {jobs{olderStopped, db, running, wiki}, joined, "takes the name db from job blog-db"},
+		"the oldest holder runs":       {jobs{older, db, running, wiki}, joined, ""},
+	}.run(t)
+}
+
 func TestWhatAJobMayHaveAgain(t *testing.T) {
 	db, joined := job("shop", "db"), job("shop", "db", on("shared"))
 	pg, blogDB, wiki := job("infra", "pg", on("shared", "db")), job("blog", "db", on("shared")), job("wiki", "app", on("shared"))

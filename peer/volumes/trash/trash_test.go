@@ -33,6 +33,19 @@ func TestIsLow(t *testing.T) {
 	}
 }
 
+func TestRemaining(t *testing.T) {
+	for kind, want := range map[string]time.Duration{
+		api.DeletedKindVolume:    23 * time.Hour,
+		api.DeletedKindOutdated:  23 * time.Hour,
+		api.DeletedKindCopy:      23 * time.Hour,
+		api.DeletedKindSnapshots: 7*day + 23*time.Hour,
+	} {
+		if got := (Entry{Kind: kind, Age: time.Hour}).Remaining(); got != want {
+			t.Errorf("an entry of kind %s after an hour: got %v, want %v", kind, got, want)
+		}
+	}
+}
+
 // A node has a disk that is low while it has more than limit entries.
 type node struct {
 	t      *testing.T
@@ -106,6 +119,33 @@ func TestLowDiskPurgesTheOldestFirst(t *testing.T) {
 		n.wantAfter(time.Minute, "newer")
 		if got := strings.Join(n.events, " "); got != "older" {
 			n.t.Errorf("got events for %q, want one for older", got)
+		}
+	})
+}
+
+func TestReserveHasOnlyEntriesOnItsDisk(t *testing.T) {
+	const otherDisk = "/dev" // a reserve only reads the device number of its directory
+	withNode(t, func(n *node) {
+		if onSameDisk(n.dir, otherDisk) {
+			n.t.Skipf("%s is not a file system of its own", otherDisk)
+		}
+		testkit.Write(n.t, filepath.Join(n.add("db"), Data, "rows"), "data")
+		bin := n.open()
+
+		for _, tt := range []struct {
+			dir      string
+			includes bool
+			wantLeft string
+		}{{otherDisk, false, "db"}, {n.dir, true, ""}} {
+			reserve := bin.ReserveAt(tt.dir)
+			if got := reserve.Bytes(); (got > 0) != tt.includes {
+				n.t.Errorf("the reserve at %s: got %d bytes, want that it counts the entry: %t", tt.dir, got, tt.includes)
+			}
+
+			released := reserve.Release()
+			if left := strings.Join(n.onDisk(), " "); released != tt.includes || left != tt.wantLeft {
+				n.t.Errorf("a release at %s: got %t with %q left, want %t with %q", tt.dir, released, left, tt.includes, tt.wantLeft)
+			}
 		}
 	})
 }
