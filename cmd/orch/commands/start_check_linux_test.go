@@ -442,6 +442,34 @@ func TestStartCheckRemembersDiskWithoutJobs(t *testing.T) {
 	})
 }
 
+// A task that exits restarts within the same attempt, which is the one that the override names.
+func TestStartCheckOverrideEndsOnlyOneWait(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		engine := r.Nodes[0].Engine
+		crashWithDisk := func(mounted bool) {
+			t.Helper()
+			task, err := r.Nodes[0].Agent.Task(t.Context(), "db.0")
+			testkit.Must(t, err)
+			engine.Mount("/mnt/disk", mounted)
+			r.Pass(2 * time.Minute) // so that the exit is no crash loop, which would end the attempt
+			if !engine.Kill(task.ContainerID, 1) {
+				t.Fatalf("got no container of %+v, want one to kill", task)
+			}
+			r.Pass(20 * time.Second)
+		}
+
+		engine.Mount("/mnt/disk", true)
+		r.must("run --name db -v /mnt/disk:/d" + onFirstNode + "pg")
+		crashWithDisk(false)
+		r.override("db", "move db.0 n0", 0)
+
+		crashWithDisk(true)
+		r.awaitTask("db", 0)
+		crashWithDisk(false)
+		r.wantWait("db", "nothing is mounted at /mnt/disk")
+	})
+}
+
 // Earlier releases never forget the disk of a removed job, even if other jobs have run without it since.
 func TestStartCheckIgnoresDisksRetiredBeforeUpgrade(t *testing.T) {
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
