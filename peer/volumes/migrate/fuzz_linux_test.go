@@ -21,8 +21,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// FuzzReceive sends a node arbitrary bytes as a migration. A volume with its own data stays as it is, and another one gets data only from
-// a migration that has finished.
+// FuzzReceive sends a node arbitrary bytes as a migration. A volume with its own data stays as it is, unless the sender asks to set that
+// data aside. Another volume gets data only from a migration that has finished.
 func FuzzReceive(f *testing.F) {
 	first := func(volume string) message {
 		return message{Volume: volume, Life: 1, Jobs: []string{"web"}, Timeline: ancestry.Timeline{{From: 1, To: 2}}, Sparse: true}
@@ -33,12 +33,22 @@ func FuzzReceive(f *testing.F) {
 		Do: dirsync.Create, Name: "file", Entry: dirsync.Entry{Mode: fs.ModeSymlink, Link: "../../_data/file"},
 	}}
 	last := message{End: true, Last: true}
+	remove := message{Step: dirsync.Step{Do: dirsync.Remove, Name: "file"}}
+	outdated, chosen := first("own"), first("own")
+	outdated.Outdated = true
+	chosen.Chosen = true
 	types, _ := testkit.Gob[message](f)
 	for _, messages := range [][]message{
 		{first("db"), create, {End: true}, write, last},
 		{first("db"), create, write, {End: true}},
 		{first("db"), link, write, last},
 		{first("own"), create, write, last},
+		{outdated, remove, create, write, last},
+		{outdated, create, write, last},
+		{outdated, write, last},
+		{outdated, write, {End: true}},
+		{outdated, last},
+		{chosen, write, last},
 		{first("../own"), write, last},
 		{{Volume: "db", Unnamed: runtime.TaskVolume{Name: "db"}}, create, write, last},
 	} {
@@ -70,10 +80,24 @@ func FuzzReceive(f *testing.F) {
 		testkit.Write(t, filepath.Join(n.At("own"), "file"), "own data")
 		own := filepath.Dir(n.At("own"))
 		before := dirtest.Describe(t, own)
+		dataBefore := dirtest.Describe(t, n.At("own"))
 
 		send(migrateProtocol, stream)
-		if got := dirtest.Describe(t, own); !maps.Equal(got, before) && !maySetAside {
+		switch got := dirtest.Describe(t, own); {
+		case maps.Equal(got, before):
+		case !maySetAside:
 			t.Errorf("the volume with its own data has %v, want %v", got, before)
+		case !ends:
+			if data := dirtest.Describe(t, n.At("own")); !maps.Equal(data, dataBefore) {
+				t.Errorf("before the last round, the volume with its own data has %v, want %v", data, dataBefore)
+			}
+		default:
+			// Nothing is set aside if the incoming data includes the file unchanged.
+			kept, _ := os.ReadFile(filepath.Join(n.At("own"), "file"))
+			setAside, _ := os.ReadFile(filepath.Join(n.At("own.aside1"), "file"))
+			if string(kept) != "own data" && string(setAside) != "own data" {
+				t.Errorf("got %q in the volume and %q set aside, want its own data in one of them", kept, setAside)
+			}
 		}
 		if got, _ := os.ReadDir(n.At("db")); len(got) > 0 && !ends {
 			t.Errorf("the volume has %v before the last round, want nothing", got)
