@@ -9,8 +9,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
-// This script shuts down a host cleanly. Its stateless tasks have to run elsewhere within three
-// seconds, and its other tasks get no spare.
+const spareWithin = 3 * time.Second
+
+// This script shuts down a host cleanly. Its stateless tasks have to run elsewhere within
+// spareWithin, and its other tasks get no spare.
 var _ = register(Script{
 	Name: "clean-shutdown",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -22,17 +24,35 @@ var _ = register(Script{
 
 		at += 10 * time.Second
 		p.addOf(at, "owner", "web", "shutdown", time.Duration(5+rng.IntN(30))*time.Second)
-
-		// With odd seeds, the only node for the spare can be falsely silent.
-		if p.Seed%2 == 0 {
-			p.addWrite(at+3*time.Second, 0, "served", "web", 2)
-		}
+		p.addWrite(at+spareWithin, 0, "served", "web", 2)
 	},
-	steps: map[string]func(*Sim, *host, Step){"shutdown": shutDown, "served": checkServed},
+	steps: map[string]func(*Sim, *host, Step){"shutdown": shutDown, "served": checkSpareRuns},
 	bugs: []Bug{
 		plant("wait-for-reboot", "stateless tasks do not wait for a host that was shut down", core.Faults{Bug: planted.AwaitsStoppedHost}),
 	},
 })
+
+// checkSpareRuns is checkServed, unless false silences since the shutdown may have left no node for the spare. A silent node gets none.
+func checkSpareRuns(s *Sim, h *host, st Step) {
+	for at := s.now - spareWithin; at < s.now; at += liePeriod / 2 {
+		for _, observer := range s.hosts {
+			if observer.agent != nil && observer.agent.liesAboutAll(at) {
+				return
+			}
+		}
+	}
+	checkServed(s, h, st)
+}
+
+// liesAboutAll reports whether the agent falsely takes every other running node for silent at a time.
+func (a *agent) liesAboutAll(at time.Duration) bool {
+	for _, other := range a.sim.hosts {
+		if other != a.host && other.agent != nil && !a.liesAbout(other.id, at) {
+			return false
+		}
+	}
+	return true
+}
 
 // shutDown reboots a host whose agent knows that, and tells the other nodes.
 func shutDown(s *Sim, h *host, st Step) {

@@ -28,20 +28,26 @@ const (
 func (a *agent) routeTo(id api.NodeID) members.Route {
 	s, l := a.sim, a.link(id)
 	route := l.route
-	if route != (members.Route{}) || s.plan.Seed%2 == 0 {
+	if route != (members.Route{}) || !s.detectsSilence() {
 		return route
 	}
 
-	// The lies come from a hash, so that they change no other draw of the run.
-	period := s.now / liePeriod
-	lies := s.busy() && world.Rendezvous(a.boot+strconv.Itoa(int(period)), id)%lieOneIn == 0
 	switch {
 	case s.now-l.seen >= silentAfter:
 		route.SilentSince = a.now().Add(l.seen + silentAfter - s.now)
-	case lies:
+	case s.busy() && a.liesAbout(id, s.now):
 		route.SilentSince = a.now().Add(s.now.Truncate(liePeriod) - s.now)
 	}
 	return route
+}
+
+func (s *Sim) detectsSilence() bool { return s.plan.Seed%2 == 1 }
+
+// liesAbout reports whether the agent's detector takes a node for silent without cause at a time during the chaos. The lies come from a
+// hash, so that they change no other draw of the run.
+func (a *agent) liesAbout(id api.NodeID, at time.Duration) bool {
+	period := int(at / liePeriod)
+	return a.sim.detectsSilence() && world.Rendezvous(a.boot+strconv.Itoa(period), id)%lieOneIn == 0
 }
 
 // noteSpare checks the record with which a has accepted a slot, if that is for a spare.
