@@ -304,6 +304,9 @@ func TestClusterLogsHaveALimit(t *testing.T) {
 		for _, end := range ends {
 			<-end
 		}
+
+		// The owner counts a stream until it learns that the client has closed it.
+		c.Pass(time.Second)
 		if _, _, err := readLogs(c, asked, api.LogOptions{Tail: -1}, "web.0"); err != nil {
 			t.Errorf("after the other clients stopped: %v", err)
 		}
