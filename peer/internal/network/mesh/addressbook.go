@@ -22,7 +22,7 @@ type addressBook struct {
 	Services map[string]*entry `json:"services"` // by job
 	Projects map[string]*entry `json:"projects"` // the addresses of DNS servers, by project
 	Locals   map[string]*entry `json:"locals"`   // by project and service, such as "shop/db": ports for programs on the node itself
-	// Tasks has the addresses of single tasks by slot, such as "shop-db.0". The files of earlier releases lack it.
+	// Tasks has the addresses of single tasks by slot, such as "shop-db.0" or "shop-db.0/ready". The files of earlier releases lack it.
 	Tasks map[string]*entry `json:"tasks"`
 }
 

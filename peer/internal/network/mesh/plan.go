@@ -37,7 +37,7 @@ var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 type target struct {
 	project     string  // the DNS server of this project
 	job         string  // a service
-	slot        string  // with job: the only task of it that is meant, such as "db.0"
+	slot        string  // with job: the only task of it that is meant, such as "db.0" or "db.0/ready"
 	need        nameKey // a service as programs on the node name it
 	port        int     // of the service; 0 is the lowest that it has
 	proxyHeader bool    // whether the service wants the PROXY protocol there

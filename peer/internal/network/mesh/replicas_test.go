@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -43,7 +44,7 @@ func TestAddressFromAnotherNode(t *testing.T) {
 	}
 
 	sentinel := start(t, f, filepath.Join(t.TempDir(), "addresses.json"), "")
-	passed := resolve(sentinel, "db", "tasks.db")
+	passed := resolve(sentinel, "db", "0.tasks.db")
 
 	app := start(t, f, filepath.Join(t.TempDir(), "addresses.json"), "")
 	resolve(app, "cache", "tasks.cache")
@@ -77,13 +78,13 @@ func TestReplicaNames(t *testing.T) {
 	n := start(t, f, filepath.Join(t.TempDir(), "addresses.json"), "")
 	shop := n.setReplicas(db)
 
-	all := n.addresses(shop, "tasks.db")
 	for _, i := range indexes {
 		for _, form := range []string{"%d.tasks.db", "%d.Tasks.DB.shop", "%d.tasks.shop-db"} {
 			name := fmt.Sprintf(form, i)
 			n.wantAnswer(name, shop, name, 80, fmt.Sprintf("shop-db.%d@1 hello", i))
-			if got := n.addresses(shop, name); len(got) != 1 || !slices.Contains(all, got[0]) {
-				t.Errorf("%s: got %s, want one of %s", name, got, all)
+			want := n.address(shop, fmt.Sprintf("%d.tasks.db", i))
+			if got := n.addresses(shop, name); len(got) != 1 || got[0] != want {
+				t.Errorf("%s: got %s, want only %s", name, got, want)
 			}
 		}
 	}
@@ -150,5 +151,63 @@ func TestDatagramsToUnreadyReplica(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 		n.setReplicas(db)
+	}
+}
+
+// A proxy and a member of a cluster run on one node. Both resolve their names once, and keep the addresses when the agent restarts.
+func TestOnlyMembersReachAnUnreadyTask(t *testing.T) {
+	f := newFleet(t)
+	f.start("shop-db.1@1", 80)
+	f.start("shop-db.1@1", 81) // not listed
+	other, one := task("shop-db.0@1", "n2", 80), task("shop-db.1@1", "n2", 80)
+	file := filepath.Join(t.TempDir(), "addresses.json")
+	n := start(t, f, file, "")
+	shop := n.setReplicas(service("shop", "db", []int{80}, one))
+	resolve := func(asker, name string) netip.Addr {
+		job, _, _ := strings.Cut(asker, ".")
+		own := netip.MustParseAddr("127.0.0.1")
+		n.SetTasks([]mesh.Task{{ID: asker, Job: job, Project: "shop", Address: own}})
+		return slices.DeleteFunc(n.addresses(shop, name), func(a netip.Addr) bool { return a == own })[0]
+	}
+	cached := []netip.Addr{
+		resolve("shop-proxy.0@1", "tasks.db"), resolve("shop-sentinel.0@1", "1.tasks.db"), resolve("shop-db.2@1", "tasks.db"),
+	}
+
+	const hello = "shop-db.1@1 hello"
+	for _, agent := range []string{"the first agent", "the next agent"} {
+		for _, step := range []struct {
+			what  string
+			tasks []api.ServiceTask
+			proxy string
+		}{
+			{"the task is ready", []api.ServiceTask{other, one}, hello},
+			{"only another task is ready", []api.ServiceTask{other, unready(one)}, "refused"},
+			{"no task is ready", []api.ServiceTask{unready(other), unready(one)}, "refused"},
+			{"its replacement is not ready", []api.ServiceTask{other, one, unready(task("shop-db.1@2", "n3", 80))}, hello},
+		} {
+			n.setReplicas(service("shop", "db", []int{80}, step.tasks...))
+			for _, port := range []uint16{80, 81} {
+				if got, want := n.answers(cached, port), []string{step.proxy, hello, hello}; !slices.Equal(got, want) {
+					t.Errorf("%s, %s, port %d: got %q, want %q", agent, step.what, port, got, want)
+				}
+			}
+		}
+		n.stop()
+		n = start(t, f, file, "")
+	}
+}
+
+// 0.8.0 gave out one address for both kinds of names. A member that still has it must reach its unready peer after the upgrade.
+func TestMemberKeepsItsAddressAfterAnUpgrade(t *testing.T) {
+	f := newFleet(t)
+	f.start("shop-db.1@1", 80)
+	file := filepath.Join(t.TempDir(), "addresses.json")
+	testkit.Write(t, file, `{"services":{},"projects":{},"locals":{},"tasks":{"shop-db.1":{"address":"10.7.8.2"}}}`)
+	n := start(t, f, file, "")
+	n.setReplicas(service("shop", "db", []int{80}, task("shop-db.0@1", "n2", 80), unready(task("shop-db.1@1", "n2", 80))))
+
+	cached := []netip.Addr{netip.MustParseAddr("10.7.8.2")}
+	if got, want := n.answers(cached, 80)[0], "shop-db.1@1 hello"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

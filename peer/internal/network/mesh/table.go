@@ -65,6 +65,7 @@ func (t *table) existingOwners(b *addressBook) (jobs, slots map[string]bool) {
 		for _, task := range s.Tasks {
 			slot := slotOf(task.Task)
 			slots[slot] = b.Tasks[slot] != nil
+			slots[slot+readyOnly] = b.Tasks[slot+readyOnly] != nil
 		}
 	}
 	return jobs, slots

@@ -13,7 +13,14 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/taskname"
 )
 
-// The name tasks.SERVICE has one address for each task of the service, as in Swarm. NUMBER.tasks.SERVICE has one of those addresses.
+// The name tasks.SERVICE has one address for each task of the service, as in Swarm. NUMBER.tasks.SERVICE has the address of one task.
+//
+// A slot can have two addresses. Members of a cluster have to reach each other before they can become healthy, so the address of "db.0"
+// leads to an unready task too. Numbered names resolve to it, and so does tasks.db for the tasks of db. Other clients of tasks.db get the
+// address of "db.0/ready". It has no listener while the task is unready, so that they are refused, and try the next address.
+
+// readyOnly is the suffix of a slot whose address leads only to a ready task.
+const readyOnly = "/ready"
 
 // A Roster has what the names of tasks depend on, apart from the services.
 type Roster struct {
@@ -32,7 +39,7 @@ func slotOf(attempt string) string {
 
 // listedSlots returns the slots, such as "db.0", whose addresses the task asker gets for the name tasks.SERVICE:
 // the ready ones, and its own if it is a task of s. If none is ready, as with programs that listen on no port, it
-// returns all that have a node.
+// returns all that have a node. For a task of another job, the slots end in readyOnly.
 func listedSlots(s *api.NamedService, asker Task) (slots []string) {
 	some := slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready })
 	for _, t := range s.Tasks {
@@ -40,9 +47,15 @@ func listedSlots(s *api.NamedService, asker Task) (slots []string) {
 			slots = append(slots, slotOf(t.Task))
 		}
 	}
+
 	if asker.Job == s.Job {
 		slots = append(slots, slotOf(asker.ID))
+	} else {
+		for i := range slots {
+			slots[i] += readyOnly
+		}
 	}
+
 	slices.Sort(slots)
 	return slices.Compact(slots)
 }
@@ -73,14 +86,15 @@ func (p *plan) addTasks(b *addressBook, now time.Time) {
 		}
 	}
 
-	// An address leads to the slot's ready instance, or else to its newest one, which is listed last. Members of a cluster have to reach
-	// each other before they can become healthy. A task on a node that is down refuses clients, so that they try the next member.
+	// An address leads to the slot's ready instance, or else to its newest one, which is listed last. A task on a node that is down
+	// refuses clients, so that they try the next member.
 	for s := range p.withTaskAddresses(b) {
 		for _, t := range s.Tasks {
-			slot := slotOf(t.Task)
-			isReachable := t.Ready || !p.roster.Down[t.Node]
-			if p.tasks[slot].IsValid() && isReachable && !p.instances[slot].Ready {
-				p.instances[slot] = t
+			if t.Ready || !p.roster.Down[t.Node] {
+				p.offerInstance(slotOf(t.Task), t)
+			}
+			if t.Ready || t.AwaitsPort {
+				p.offerInstance(slotOf(t.Task)+readyOnly, t)
 			}
 		}
 	}
@@ -92,6 +106,13 @@ func (p *plan) addTasks(b *addressBook, now time.Time) {
 				p.endpoints[endpoint{k, netip.AddrPortFrom(p.tasks[slot], uint16(port))}] = target{job: job, slot: slot, port: port}
 			}
 		}
+	}
+}
+
+// offerInstance has a slot's address lead to t, unless it already leads to a ready instance.
+func (p *plan) offerInstance(slot string, t api.ServiceTask) {
+	if p.tasks[slot].IsValid() && !p.instances[slot].Ready {
+		p.instances[slot] = t
 	}
 }
 

@@ -93,8 +93,15 @@ func TestAddressOfEachTask(t *testing.T) {
 	n = start(t, f, file, "")
 	n.set(later)
 	want("after a restart", "shop-web.0@1 hello", "shop-web.1@2 hello", "shop-web.10@1 hello")
-	if got, want := n.addresses(shop, "tasks.web"), sorted(bySlot[:2]...); !slices.Equal(got, want) {
-		t.Errorf("with two ready tasks, tasks.web has the addresses %s, want %s", got, want)
+	listed := n.addresses(shop, "tasks.web")
+	got := slices.Sorted(slices.Values(n.answers(listed, 80)))
+	if want := []string{"shop-web.0@1 hello", "shop-web.1@2 hello"}; !slices.Equal(got, want) {
+		t.Errorf("with two ready tasks, the addresses of tasks.web answer %q, want %q", got, want)
+	}
+	for _, address := range listed {
+		if !slices.Contains(all, address) {
+			t.Errorf("after a restart, tasks.web has the address %s, want one of %s", address, all)
+		}
 	}
 }
 
