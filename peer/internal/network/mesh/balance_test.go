@@ -372,3 +372,33 @@ func TestCanaryGetsItsShare(t *testing.T) {
 		s.want("failures when it hangs", s.load(1000, request).failed, 1, 10)
 	})
 }
+
+// A supervisor restarts the server on port 80, which takes six seconds. The container's metrics port stays open.
+func TestClientWaitsForARestartingServer(t *testing.T) {
+	balance(t, anywhere, func(s *balanced) {
+		var isDown atomic.Bool
+		s.cfg.Dial = func(ctx context.Context, c Client, node api.NodeID, task string, port uint16) (Conn, error) {
+			if isDown.Load() {
+				return nil, ErrClosed
+			}
+			return s.dialReplica(ctx, c, node, task, port)
+		}
+		current := new(table)
+		listenOn := func(ports ...int) {
+			web := api.NamedService{Job: "web", Ports: ports, Tasks: []api.ServiceTask{{Task: "a", Node: "a", Ready: true, Ports: ports}}}
+			current = current.with(byJob(web), nil, time.Now())
+			p := newPlan(current, s.book, netip.Addr{}, time.Now())
+			p.endpoints[endpoint{}] = target{job: "web", port: 80}
+			s.plan.Store(p)
+			isDown.Store(ports[0] != 80)
+		}
+
+		listenOn(9100)
+		listenOn(80, 9100)
+		time.Sleep(time.Minute)
+		listenOn(9100)
+		time.AfterFunc(6*time.Second, func() { listenOn(80, 9100) })
+		time.Sleep(2 * time.Second)
+		s.want("failures", s.load(20, request).failed, 0, 0)
+	})
+}

@@ -53,7 +53,8 @@
 //
 // A service has a listener for each port that its ready tasks list. The gateway holds the client of any other TCP port while the mesh dials
 // the tasks, and refuses it if none accepts. A gateway that cannot hold clients refuses them at once. When the last ready task
-// of a port goes away, clients wait up to ten seconds for the next one. After that, they are refused too.
+// of a port goes away, clients wait up to ten seconds for the next one. After that, they are refused too. They do not wait for a port
+// that a task has opened for only a few seconds, as for passive FTP.
 //
 // UDP ports are those that the job names. Datagrams wait for the next task in the same way.
 //

@@ -15,6 +15,7 @@ type table struct {
 	hosts    directory                 // see plan.hosts
 	ingress  index.Map[[]api.Port]     // by job, for the jobs that have ingress ports
 	closing  map[servicePort]time.Time // when each port lost its last ready task
+	opened   map[servicePort]time.Time // when each port was opened that may be a passive one
 	projects map[string]bool           // the projects with tasks on this node
 	roster   Roster
 }
@@ -23,6 +24,7 @@ type table struct {
 func (t *table) with(changed map[string]*api.NamedService, projects []string, now time.Time) *table {
 	next := *t
 	next.closing = t.closingAfter(changed, now)
+	next.opened = t.openedAfter(changed, now)
 	for job, s := range changed {
 		next.set(job, s)
 		next.hosts.set(job, hostOf(s))

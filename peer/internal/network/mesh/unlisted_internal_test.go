@@ -3,6 +3,7 @@ package mesh
 import (
 	"context"
 	"path/filepath"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,7 +46,9 @@ func TestGracePeriodOfAClosedPort(t *testing.T) {
 	with := func(task api.ServiceTask) map[string]*api.NamedService {
 		return byJob(api.NamedService{Job: "ftp", Ports: task.Ports, Tasks: []api.ServiceTask{task}})
 	}
-	before := new(table).with(with(api.ServiceTask{Task: "ftp.0@1", Ready: true, Ports: []int{21, 2000}}), nil, time.Now())
+	now := time.Now()
+	before := new(table).with(with(api.ServiceTask{Task: "ftp.0@1", Ready: true, Ports: []int{21}}), nil, now)
+	before = before.with(with(api.ServiceTask{Task: "ftp.0@1", Ready: true, Ports: []int{21, 2000}}), nil, now)
 	for name, tt := range map[string]struct {
 		after api.ServiceTask
 		want  bool
@@ -56,8 +59,51 @@ func TestGracePeriodOfAClosedPort(t *testing.T) {
 		"the task is stopping":          {api.ServiceTask{Task: "ftp.0@1", Ports: []int{21}}, true},
 		"only UDP ports are left":       {api.ServiceTask{Task: "ftp.0@1", Ready: true, UDPPorts: []int{69}}, true},
 	} {
-		_, got := before.closingAfter(with(tt.after), time.Now())[servicePort{job: "ftp", port: 2000}]
+		_, got := before.closingAfter(with(tt.after), now)[servicePort{job: "ftp", port: 2000}]
 		if got != tt.want {
+			t.Errorf("%s: got a grace period: %t, want %t", name, got, tt.want)
+		}
+	}
+}
+
+// A task keeps serving port 9100 while it opens and closes port 2000.
+func TestGracePeriodDependsOnThePort(t *testing.T) {
+	for name, tt := range map[string]struct {
+		published []int
+		changes   []int // the seconds in which port 2000 opens and closes in turn; 0 is the node's first view of the service
+		want      bool
+	}{
+		"a passive port":                      {nil, []int{60, 62}, false},
+		"a passive port that is used again":   {nil, []int{60, 62, 63, 65, 71, 73}, false},
+		"a published range of passive ports":  {[]int{1999, 2000, 2001}, []int{60, 62}, false},
+		"the first port of a range":           {[]int{2000, 2001}, []int{60, 62}, false},
+		"the last port of a range":            {[]int{1999, 2000}, []int{60, 62}, false},
+		"a published port":                    {[]int{2000, 9100}, []int{60, 62}, true},
+		"another port is published":           {[]int{9100}, []int{60, 62}, false},
+		"open for long":                       {nil, []int{60, 70}, true},
+		"open for long, in a range":           {[]int{2000, 2001}, []int{60, 3600}, true},
+		"open since before the agent started": {nil, []int{0, 2}, true},
+		"a server that restarts twice":        {nil, []int{60, 600, 606, 608}, true},
+		"a passive port after a long use":     {nil, []int{60, 600, 700, 702}, false},
+	} {
+		start := time.Now()
+		current := new(table)
+		update := func(second int, ports ...int) {
+			s := api.NamedService{Job: "web", Ports: ports, Tasks: []api.ServiceTask{{Task: "web.0@1", Ready: true, Ports: ports}}}
+			for _, port := range tt.published {
+				s.Ingress = append(s.Ingress, api.Port{Published: port + 10000, Target: port})
+			}
+			current = current.with(byJob(s), nil, start.Add(time.Duration(second)*time.Second))
+		}
+
+		if tt.changes[0] > 0 {
+			update(0, 9100)
+		}
+		for pair := range slices.Chunk(tt.changes, 2) {
+			update(pair[0], 2000, 9100)
+			update(pair[1], 9100)
+		}
+		if _, got := current.closing[servicePort{job: "web", port: 2000}]; got != tt.want {
 			t.Errorf("%s: got a grace period: %t, want %t", name, got, tt.want)
 		}
 	}
