@@ -7,6 +7,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
@@ -44,8 +45,8 @@ const MaxSessions = 4096
 type Config struct {
 	Host host.Host // the node's main host
 
-	// Data configures the data host, a second libp2p host for bulk traffic. Network, Limits, Circuits and UserAgent should
-	// be those of the main host, but Limits must be a second instance. Open chooses the key, and the host does not
+	// Data configures the data host, a second libp2p host for bulk traffic. Network, Limits, Circuits, Pulses and UserAgent
+	// should be those of the main host, but Limits must be a second instance. Open chooses the key, and the host does not
 	// listen.
 	Data p2p.Config
 
@@ -184,6 +185,25 @@ func (t *Tunnel) Conns() map[network.Conn]peer.ID {
 		}
 	}
 	return conns
+}
+
+// RoundTrip returns the shortest recent round-trip time to a node, as the kernel has measured it on the main connection. The kernel knows
+// it from the handshake on, and a busy agent does not lengthen it. The result is 0 if there is no direct connection, or no measurement.
+func (t *Tunnel) RoundTrip(node peer.ID) time.Duration {
+	if t.cfg.Data.Pulses == nil {
+		return 0
+	}
+
+	for _, c := range t.main.Network().ConnsToPeer(node) {
+		pulse := t.cfg.Data.Pulses.Of(c)
+		if pulse == nil {
+			continue
+		}
+		if reading, ok := pulse.Read(); ok {
+			return reading.RoundTrip
+		}
+	}
+	return 0
 }
 
 // begin makes Close wait until the caller has called l.work.Done. It returns false after Close.

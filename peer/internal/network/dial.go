@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"syscall"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -57,6 +58,15 @@ func (n *Network) dialSession(ctx context.Context, node api.NodeID, task string,
 		return nil, errors.New("the address of the task's node is unknown")
 	}
 	return n.tunnel.DialSession(ctx, pid, task, port)
+}
+
+// roundTrip returns the round-trip time to another node, or 0 if that is unknown.
+func (n *Network) roundTrip(node api.NodeID) time.Duration {
+	pid, err := n.state.RPC.PeerID(node)
+	if err != nil || n.tunnel == nil {
+		return 0
+	}
+	return n.tunnel.RoundTrip(pid)
 }
 
 // accept connects a stream that another node has opened through the tunnel to a port of a task of this node.

@@ -112,6 +112,7 @@ func (n *Network) meshConfig() mesh.Config {
 		PublishOn:   n.cfg.PublishOn,
 		Dial:        n.dialTask,
 		DialSession: n.dialSession,
+		RoundTrip:   n.roundTrip,
 		Join:        joinConns,
 		Domains:     n.ServeDomains,
 		Log:         n.log,

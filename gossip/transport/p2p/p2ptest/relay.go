@@ -20,6 +20,7 @@ import (
 type RelayHost struct {
 	Host     host.Host
 	Circuits *p2p.Circuits
+	Pulses   *p2p.Pulses
 	Relay    *relay.Relay
 	Gossip   netip.AddrPort
 }
@@ -40,7 +41,8 @@ func NewRelayHosts(t testing.TB, n int) []RelayHost {
 	for i := range all {
 		h := &all[i]
 		h.Circuits = p2p.NewCircuits()
-		h.Host = Open(t, p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0", DialTimeout: time.Minute, Circuits: h.Circuits})
+		h.Pulses = new(p2p.Pulses)
+		h.Host = Open(t, p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0", DialTimeout: time.Minute, Circuits: h.Circuits, Pulses: h.Pulses})
 		h.Relay = relay.Open(relay.Config{Host: h.Host, Circuits: h.Circuits, GossipAddr: gossipAddr, Dial: dial, Log: testkit.Quiet()})
 		t.Cleanup(h.Relay.Close)
 		var serving sync.WaitGroup

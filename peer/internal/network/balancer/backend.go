@@ -58,8 +58,8 @@ type history struct {
 	quietSince   time.Time     // when unanswered reached quietAfter; zero while it is less
 	answeredUpTo time.Time     // when the latest use that has an answer asked for it
 	dialTime     time.Duration // of the last dial that succeeded
-	distance     distance
-	speaksFirst  bool // the last answer came unasked, as the greeting of MySQL or SMTP does
+	roundTrip    time.Duration // to the task's node; 0 if unknown
+	speaksFirst  bool          // the last answer came unasked, as the greeting of MySQL or SMTP does
 
 	errorRate  float64 // a moving average of the answers, from 0 to 1
 	erredLast  bool    // the last answer was an error
@@ -96,6 +96,13 @@ func (b *Backend) beginGeneration() {
 }
 
 func (h *history) backlog() int { return h.dialing + h.waiting - h.earlierWaiting }
+
+// SetRoundTrip sets the round-trip time to the task's node, for [NearFirst]. 0 means unknown.
+func (b *Backend) SetRoundTrip(d time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.roundTrip = d
+}
 
 // Open returns how many uses of b have not ended.
 func (b *Backend) Open() int { return b.snapshot().open }

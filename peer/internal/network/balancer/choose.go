@@ -28,6 +28,8 @@ const (
 	backlogStep = 4
 	// localLead is how many open uses a preferred local task may have more than another task, and still come first.
 	localLead = 1
+	// slowLink is the round-trip time from which a node is taken to be outside this data center.
+	slowLink = 10 * time.Millisecond
 
 	// A task is an outlier if its error rate exceeds that of another by errorMargin, which takes three
 	// errors in a row. Its next trial is due after both trialEvery clients and trialPause.
@@ -47,7 +49,7 @@ const (
 	FewestWaiting
 	// LocalFirst is FewestOpen, but tasks of this node come first while they keep up.
 	LocalFirst
-	// NearFirst is LocalFirst only against tasks behind a slow link. Otherwise locality decides between nearly equal tasks.
+	// NearFirst is LocalFirst only against tasks behind a slow or unmeasured link. Otherwise locality decides between nearly equal tasks.
 	NearFirst
 	// EqualShares leaves it to chance, so that a task's share does not depend on its speed or its open uses.
 	// A task also keeps its share if it answers with errors, so that a bad version shows.
@@ -89,8 +91,7 @@ type load struct {
 type baseline struct {
 	answeredUpTo time.Time
 	leastErrors  float64
-	hasLocal     bool          // a local task keeps up
-	localLatency time.Duration // of that task
+	hasLocal     bool // a local task keeps up
 }
 
 // Choose puts tasks in order for one client. Chance decides among equals.
@@ -122,7 +123,7 @@ func Choose[T Candidate](tasks []T, policy Policy) Choice[T] {
 			o.rank = preferred
 			o.open -= localLead
 			o.hops = 0
-		case policy == NearFirst && (keepsUp || o.rank == working) && h.isNear(best, now):
+		case policy == NearFirst && best.hasLocal && (keepsUp || o.rank == working) && (b.Local || h.isNear()):
 			o.rank = preferred
 		}
 		options[i] = o
@@ -150,7 +151,6 @@ func baselineOf[T Candidate](tasks []T, now time.Time) baseline {
 		best.leastErrors = min(best.leastErrors, h.errorRate)
 		if t.backend().Local && h.keepsUp(now) {
 			best.hasLocal = true
-			best.localLatency = h.distance.latency(now)
 		}
 	}
 	return best
@@ -166,10 +166,9 @@ func (h *history) load(policy Policy) load {
 	return load{backlog: h.backlog() / backlogStep, open: h.open, hops: 1}
 }
 
-// isNear reports whether a local task keeps up, and this task is not known to be much further away.
-func (h *history) isNear(best baseline, now time.Time) bool {
-	return best.hasLocal && h.distance.latency(now) < best.localLatency+slowLink
-}
+// isNear reports whether the link to the task's node is known to be fast. A wrong guess would slow down a connection for as long as it
+// stays open, so an unknown link counts as slow.
+func (h *history) isNear() bool { return h.roundTrip > 0 && h.roundTrip < slowLink }
 
 // First returns the best task. There has to be one.
 func (c Choice[T]) First() T { return c.options[0].task }

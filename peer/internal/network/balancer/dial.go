@@ -105,6 +105,5 @@ func (b *Backend) endDial(began time.Time, err error) {
 	b.dialing--
 	if err == nil {
 		b.dialTime = time.Since(began)
-		b.distance.add(began, b.dialTime)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/index"
@@ -12,10 +13,19 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
+// roundTripLasts is how long a backend's round-trip time is reused. Reading it takes a system call.
+const roundTripLasts = time.Second
+
 // A backend is one port of an attempt at a task, with what this node has seen of it.
 type backend struct {
 	balancer.Backend
 	task api.ServiceTask // as it was at first, so only its names count
+
+	measuredAt time.Time // when its round-trip time was read; guarded by the lock of backends
+}
+
+func newBackend(t api.ServiceTask, self api.NodeID) *backend {
+	return &backend{Backend: balancer.Backend{Local: t.Node == self}, task: t}
 }
 
 type backendKey struct {
@@ -26,6 +36,8 @@ type backendKey struct {
 
 // backends holds the ports of tasks for which this node has had clients. They outlast plans.
 type backends struct {
+	roundTrip func(api.NodeID) time.Duration // Config.RoundTrip
+
 	mu  sync.Mutex
 	all map[backendKey]*backend
 }
@@ -44,9 +56,15 @@ func (b *backends) ready(tasks []api.ServiceTask, at servicePort, self api.NodeI
 		}
 		key := backendKey{at, t.Node, t.Task}
 		if b.all[key] == nil {
-			b.all[key] = &backend{balancer.Backend{Local: t.Node == self}, t}
+			b.all[key] = newBackend(t, self)
 		}
-		out = append(out, b.all[key])
+
+		one := b.all[key]
+		if b.roundTrip != nil && !one.Local && time.Since(one.measuredAt) >= roundTripLasts {
+			one.SetRoundTrip(b.roundTrip(t.Node))
+			one.measuredAt = time.Now()
+		}
+		out = append(out, one)
 	}
 	return out
 }

@@ -64,6 +64,7 @@ const (
 type replica struct {
 	greets, hangs, drops atomic.Bool
 	dialTime, answerTime atomic.Int64
+	roundTrip            atomic.Int64 // to its node; 0 is unknown
 	dials, messages      atomic.Int64
 }
 
@@ -107,16 +108,21 @@ func balance(t *testing.T, nodes []api.NodeID, test func(*balanced)) {
 				s := &balanced{t: t}
 				s.Mesh = Open(Config{
 					Node: node, File: filepath.Join(t.TempDir(), "addresses.json"), Log: testkit.Quiet(), Dial: s.dialReplica,
+					RoundTrip: func(node api.NodeID) time.Duration { return time.Duration(s.replica(string(node)).roundTrip.Load()) },
 					Join: func(ctx context.Context, a, b Conn, fromA, fromB func(error)) (int64, int64) {
 						return tunnel.JoinWatched(ctx, a, b, fromA, fromB)
 					},
 				})
+				s.a.roundTrip.Store(int64(lanRoundTrip))
+				s.b.roundTrip.Store(int64(lanRoundTrip))
 				s.runOn("a", "b")
 				test(s)
 			})
 		})
 	}
 }
+
+const lanRoundTrip = 300 * time.Microsecond
 
 var besideA, elsewhere, anywhere = []api.NodeID{"a"}, []api.NodeID{"c"}, []api.NodeID{"a", "c"}
 
@@ -133,8 +139,18 @@ func (s *balanced) runOn(nodes ...api.NodeID) {
 	s.backends.forget(p.jobs)
 }
 
+func (s *balanced) replica(name string) *replica {
+	return map[string]*replica{"a": &s.a, "b": &s.b}[name]
+}
+
+// setLink sets the round-trip time to the replica's node, and the time that a dial takes.
+func (r *replica) setLink(roundTrip, dialTime time.Duration) {
+	r.roundTrip.Store(int64(roundTrip))
+	r.dialTime.Store(int64(dialTime))
+}
+
 func (s *balanced) dialReplica(ctx context.Context, _ Client, _ api.NodeID, task string, _ uint16) (Conn, error) {
-	r := map[string]*replica{"a": &s.a, "b": &s.b}[task]
+	r := s.replica(task)
 	r.dials.Add(1)
 	select {
 	case <-ctx.Done():
@@ -308,7 +324,7 @@ func TestPoolIsDivided(t *testing.T) {
 		local   int64
 	}{
 		"a fast link": {func(*balanced) {}, 7},
-		"a slow link": {func(s *balanced) { s.b.dialTime.Store(int64(15 * time.Millisecond)) }, 10},
+		"a slow link": {func(s *balanced) { s.b.setLink(15*time.Millisecond, 15*time.Millisecond) }, 12},
 		"a slow host": {func(s *balanced) {
 			s.a.dialTime.Store(int64(12 * time.Millisecond))
 			s.b.dialTime.Store(int64(13 * time.Millisecond))
@@ -327,6 +343,67 @@ func TestPoolIsDivided(t *testing.T) {
 			})
 		})
 	}
+}
+
+// openPool opens twelve connections whose dials overlap, and returns how many of them have gone to the replica b.
+func (s *balanced) openPool() int64 {
+	s.b.dials.Store(0)
+	for range 12 {
+		defer s.open(request).Close()
+		time.Sleep(2 * time.Millisecond)
+	}
+	time.Sleep(time.Second)
+	return s.b.dials.Load()
+}
+
+func TestPoolOpenedAtOnce(t *testing.T) {
+	for name, tt := range map[string]struct {
+		roundTrip, dialTime time.Duration
+		least, most         int64
+	}{
+		"a LAN":                {lanRoundTrip, 0, 4, 6},
+		"a busy host on a LAN": {lanRoundTrip, 40 * time.Millisecond, 4, 6},
+		"a slow link":          {40 * time.Millisecond, 40 * time.Millisecond, 0, 0},
+		"a relay":              {0, 2 * time.Millisecond, 0, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			balance(t, besideA, func(s *balanced) {
+				s.b.setLink(tt.roundTrip, tt.dialTime)
+				for _, pool := range []string{"the first pool", "the second pool", "the third pool"} {
+					s.want("remote connections of "+pool, s.openPool(), tt.least, tt.most)
+					time.Sleep(3 * time.Minute)
+				}
+			})
+		})
+	}
+}
+
+func TestPoolOfAGlobalJobStaysLocal(t *testing.T) {
+	balance(t, besideA, func(s *balanced) {
+		s.SetTraits(func(string) Traits { return Traits{IsGlobal: true} })
+		s.want("remote connections", s.openPool(), 0, 0)
+	})
+}
+
+func TestPoolFollowsTheRoute(t *testing.T) {
+	balance(t, besideA, func(s *balanced) {
+		s.b.setLink(0, 0)
+		s.want("remote connections before the nodes are connected", s.openPool(), 0, 0)
+		s.b.setLink(lanRoundTrip, 0)
+		s.want("remote connections on a LAN", s.openPool(), 4, 6)
+		s.b.setLink(0, 0)
+		s.want("remote connections through a relay", s.openPool(), 0, 0)
+	})
+}
+
+func TestFarReplicaServesWhenTheLocalOneCannot(t *testing.T) {
+	balance(t, besideA, func(s *balanced) {
+		s.b.setLink(0, 40*time.Millisecond)
+		s.a.answerTime.Store(int64(time.Second))
+		s.want("its requests when the local replica is slow", s.load(200, request).b, 150, 199)
+		s.runOn("b")
+		s.want("failures without a local replica", s.load(20, request).failed, 0, 0)
+	})
 }
 
 func TestShortConnectionsStayLocal(t *testing.T) {

@@ -38,7 +38,7 @@ const (
 	retryInterval = 3 * time.Second        // how often to try again what could not be opened
 )
 
-// Config says what a [Mesh] works with. All fields but OpenGateway and PublishOn are needed.
+// Config says what a [Mesh] works with. All fields are needed, unless their comment says otherwise.
 type Config struct {
 	Node api.NodeID // this node
 	File string     // where the addresses are kept
@@ -58,6 +58,8 @@ type Config struct {
 	Dial func(ctx context.Context, c Client, node api.NodeID, task string, port uint16) (Conn, error)
 	// DialSession opens a UDP session with a port of a task on this node or another.
 	DialSession func(ctx context.Context, node api.NodeID, task string, port uint16) (Session, error)
+	// RoundTrip, if set, returns the round-trip time to another node, or 0 if that is unknown. It must not block.
+	RoundTrip func(api.NodeID) time.Duration
 	// Join copies between a and b until both directions have ended, and closes both. It returns how
 	// many bytes went to b and to a. When ctx ends, it resets both. It tells fromA and fromB what comes from each,
 	// as a balancer.Stream needs it.
@@ -128,6 +130,7 @@ func Open(cfg Config) *Mesh {
 	m.forwardTimeout = forwardTimeout
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	m.backends.all = map[backendKey]*backend{}
+	m.backends.roundTrip = cfg.RoundTrip
 	m.SetTraits(func(string) Traits { return Traits{} })
 	m.SetTasks(nil)
 	m.SetDomainPorts(nil)

@@ -30,7 +30,7 @@ func (m *Mesh) dialUnlisted(ctx context.Context, client Client, s *api.NamedServ
 	var tasks []*backend
 	for _, t := range s.Tasks {
 		if (t.Ready || t.AwaitsPort) && !slices.Contains(t.Ports, port) {
-			tasks = append(tasks, &backend{balancer.Backend{Local: t.Node == m.cfg.Node}, t})
+			tasks = append(tasks, newBackend(t, m.cfg.Node))
 		}
 	}
 	policy := m.policyFor(s.Job, client.Address.Addr())
