@@ -143,3 +143,41 @@ func TestEndsOfStreams(t *testing.T) {
 		})
 	}
 }
+
+// Clients that were waiting before the service gained a task are not in the backlog, so their end must not change it.
+func TestBacklogAcrossGenerations(t *testing.T) {
+	for name, finish := range map[string]func(*Use){"answered": (*Use).Answer, "ended": (*Use).End} {
+		old := &task{}
+		Choose([]*task{old}, FewestWaiting)
+		earlier := old.Begin()
+		earlier.Ask()
+		Choose([]*task{old, {}}, FewestWaiting)
+		later := old.Begin()
+		later.Ask()
+
+		got := []int{old.backlog()}
+		for _, u := range []*Use{earlier, later} {
+			finish(u)
+			got = append(got, old.backlog())
+		}
+		if want := []int{1, 1, 0}; !slices.Equal(got, want) {
+			t.Errorf("%s: got the backlogs %v, want %v", name, got, want)
+		}
+	}
+}
+
+func TestStreamEndsOnce(t *testing.T) {
+	var b Backend
+	b.Begin().Answer()
+	stream := b.Begin()
+	stream.MarkStream()
+
+	got := []int{b.load(FewestWaiting).open}
+	for range 2 {
+		stream.End()
+		got = append(got, b.load(FewestWaiting).open)
+	}
+	if want := []int{1, 1, 1}; !slices.Equal(got, want) {
+		t.Errorf("got %v open requests before and after each End, want %v", got, want)
+	}
+}

@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -40,6 +41,20 @@ func TestPortScanIsBounded(t *testing.T) {
 			t.Errorf("got %d stored backends, want none", got)
 		}
 	})
+}
+
+// On the host's network, a port that the task does not list may belong to any program of that host.
+func TestUnlistedPortOnTheHostNetwork(t *testing.T) {
+	for onNode, want := range map[bool]int64{false: 1, true: 0} {
+		balance(t, anywhere, func(s *balanced) {
+			s.SetTraits(func(string) Traits { return Traits{OnNode: onNode} })
+			web := &api.NamedService{Job: "web", Tasks: []api.ServiceTask{{Task: "a", Node: "a", Ready: true, Ports: []int{80}}}}
+			if link := s.dialUnlisted(s.t.Context(), Client{}, web, 22); link != nil {
+				link.Conn.Close()
+			}
+			s.want(fmt.Sprintf("dials with OnNode %t", onNode), s.a.dials.Load(), want, want)
+		})
+	}
 }
 
 func TestGracePeriodOfAClosedPort(t *testing.T) {
