@@ -29,7 +29,7 @@ type Options struct {
 	Driver   string        // the name of the driver; the default is "process", and some features need "docker"
 
 	// Tunnels gives each agent its second host, and has it run the mesh and order certificates. It serves no domains,
-	// and no job should publish a port: both take real sockets.
+	// and a job with an ingress port or with Needs fails the test: all of these take real sockets.
 	Tunnels bool
 	// Volumes gives each node a VolumeEngine, and begins the test at Epoch. It implies Tunnels and the driver "docker".
 	Volumes bool

@@ -122,7 +122,7 @@ func (n *Node) open(fresh bool) (*Agent, error) {
 	}
 	if c.options.Tunnels {
 		cfg.Host = tunnelHost{a.Host, nd}
-		keepInside(&cfg)
+		n.keepInside(&cfg)
 	}
 	if n.Volumes != nil {
 		cfg.Drivers = []runtime.Driver{n.Volumes}

@@ -2,22 +2,34 @@ package peertest
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"sync"
 
 	"github.com/exitae337/orchestergo/peer"
 )
 
 // keepInside keeps an agent that runs the mesh and orders certificates away from the real network.
-func keepInside(cfg *peer.Config) {
+func (n *Node) keepInside(cfg *peer.Config) {
 	cfg.NoDomains = true
 	cfg.NoRealPorts = true
 	cfg.PublishOn = netip.MustParseAddr("127.0.0.1")
 	cfg.Authority = OutsideService(http.NotFound)
 	cfg.LookupIP = func(context.Context, string, string) ([]netip.Addr, error) {
 		return nil, &net.DNSError{IsNotFound: true}
+	}
+
+	// A goroutine that accepts on a real socket stops virtual time, so the test would hang. The mesh retries, but one report is enough.
+	var report sync.Once
+	cfg.Listen = func(_, address string) (net.Listener, error) {
+		report.Do(func() {
+			n.Cluster.T.Errorf("%s cannot listen on %s: a real socket would stop virtual time. "+
+				"Remove the job's --ingress or --needs, or run the test without Options.Tunnels and Options.Volumes", n.Name, address)
+		})
+		return nil, errors.New("tests in virtual time have no real sockets")
 	}
 }
 

@@ -110,6 +110,7 @@ func (n *Network) meshConfig() mesh.Config {
 		Node:        n.state.ID,
 		File:        n.cfg.Dir.File(identity.Services),
 		PublishOn:   n.cfg.PublishOn,
+		Listen:      n.cfg.Listen,
 		Dial:        n.dialTask,
 		DialSession: n.dialSession,
 		RoundTrip:   n.roundTrip,

@@ -91,6 +91,8 @@ type Config struct {
 	Gateway func() runtime.Gateway
 	// LookupIP resolves the names of domains.
 	LookupIP func(ctx context.Context, network, host string) ([]netip.Addr, error)
+	// Listen opens ingress ports, and the loopback ports at which processes reach services.
+	Listen func(network, address string) (net.Listener, error)
 	// DialContainer connects to any TCP port of the container with that id. Its result has the method CloseWrite.
 	DialContainer func(id string) (net.Conn, error)
 	// HasBusyConnections replaces the measurement of the connections to the container with that id.

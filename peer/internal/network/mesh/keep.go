@@ -27,7 +27,7 @@ func keptName(p endpoint) string { return hostPort(p.at) }
 
 // openIngress opens an ingress port, or inherits it. The caller holds mu.
 func (m *Mesh) openIngress(p endpoint) (net.Listener, error) {
-	l, err := listenOnNode(p.at)
+	l, err := m.listenOnNode(p.at)
 	if g := m.gateway.Load(); errors.Is(err, syscall.EADDRINUSE) && g.runs() {
 		if inherited, failed := g.Inherit(keptName(p)); failed == nil {
 			g.kept[p] = true

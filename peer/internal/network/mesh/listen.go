@@ -70,7 +70,7 @@ func (m *Mesh) open(p endpoint) (io.Closer, error) {
 	}
 	listen := m.openIngress
 	if p.kind == localPort {
-		listen = func(p endpoint) (net.Listener, error) { return listenOnNode(p.at) }
+		listen = func(p endpoint) (net.Listener, error) { return m.listenOnNode(p.at) }
 	}
 	l, err := listen(p)
 	if err == nil {

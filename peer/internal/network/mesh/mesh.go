@@ -45,6 +45,8 @@ type Config struct {
 	// PublishOn is the address of the node on which ingress ports are opened. The zero value stands
 	// for all.
 	PublishOn netip.Addr
+	// Listen, if set, replaces net.Listen for the ports that the mesh serves on the node itself.
+	Listen func(network, address string) (net.Listener, error)
 	// OpenGateway is runtime.NetworkDriver.OpenNetwork. It is called again whenever the gateway has
 	// ended. If it is nil, containers of this node reach no services.
 	OpenGateway func(context.Context) (runtime.Gateway, error)
@@ -116,6 +118,10 @@ type Mesh struct {
 // Open reads the addresses that this node has handed out before. If the file cannot be read, Open logs
 // that and starts afresh: containers that run already may have to be restarted then.
 func Open(cfg Config) *Mesh {
+	if cfg.Listen == nil {
+		cfg.Listen = net.Listen
+	}
+
 	m := &Mesh{
 		cfg: cfg, wake: make(chan struct{}, 1), book: newAddressBook(), opened: map[endpoint]io.Closer{},
 		listenErrors: map[endpoint]string{},
@@ -191,7 +197,7 @@ func (m *Mesh) Local(project, service string) (netip.AddrPort, error) {
 	}
 	for port := uint16(firstLocal); port <= lastLocal; port++ {
 		at := netip.AddrPortFrom(loopback, port)
-		if l, err := net.Listen("tcp4", at.String()); err == nil {
+		if l, err := m.cfg.Listen("tcp4", at.String()); err == nil {
 			m.opened[endpoint{localPort, at}] = l
 			m.serve(m.ctx, endpoint{localPort, at}, l)
 			e.Port = port

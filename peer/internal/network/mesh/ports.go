@@ -20,7 +20,9 @@ func ingressAt(port api.Port, publishOn netip.Addr) endpoint {
 }
 
 // listenOnNode opens a TCP port of the node itself, on all its addresses if at has none.
-func listenOnNode(at netip.AddrPort) (net.Listener, error) { return net.Listen("tcp", hostPort(at)) }
+func (m *Mesh) listenOnNode(at netip.AddrPort) (net.Listener, error) {
+	return m.cfg.Listen("tcp", hostPort(at))
+}
 
 // hostPort returns at as package net reads it, also if it has no address.
 func hostPort(at netip.AddrPort) string {
@@ -52,7 +54,7 @@ func (m *Mesh) Closed(ports []api.Port) map[int]string {
 		if open[port.Published] {
 			continue
 		}
-		l, err := listenOnNode(ingressAt(port, m.cfg.PublishOn).at)
+		l, err := net.Listen("tcp", hostPort(ingressAt(port, m.cfg.PublishOn).at))
 		switch {
 		case err == nil:
 			_ = l.Close() // nobody has used it
