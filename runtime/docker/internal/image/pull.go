@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"strings"
 	"time"
 
 	imagetypes "github.com/docker/docker/api/types/image"
@@ -93,8 +94,12 @@ func readPull(body io.Reader, tell func(string)) error {
 			return fmt.Errorf("the pull was interrupted: %w", err)
 		}
 		if m.Error != "" {
-			return errors.New(engine.Readable(errors.New(m.Error)))
+			return errors.New(m.Error)
 		}
+		if layers.isStalled(m) {
+			continue
+		}
+
 		layers.note(m)
 		if now := time.Now(); now.Sub(last) >= progressEvery {
 			last = now
@@ -107,6 +112,14 @@ func readPull(body io.Reader, tell func(string)) error {
 type layers map[string]layer
 
 type layer struct{ current, total int64 }
+
+// isStalled reports whether a message says only that a download stands still. The containerd store repeats the last position, and
+// the classic store counts down to its next try. Neither may count as progress, or nobody would give up on a failed registry.
+func (l layers) isStalled(m pullMessage) bool {
+	have, ok := l[m.ID]
+	isRepeat := ok && m.Status == "Downloading" && m.Progress.Current == have.current
+	return isRepeat || strings.HasPrefix(m.Status, "Retrying in ")
+}
 
 // note updates the progress of a layer by a message of the engine. The size of a layer is known only once its download begins, so the
 // layer counts from then on.
