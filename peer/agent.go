@@ -60,9 +60,6 @@ func (p *Peer) DropAddress(ctx context.Context, lost netip.Addr) {
 // Images returns the images that the cluster's jobs need, see [world.World.Images].
 func (p *Peer) Images() ([]string, error) { return p.state.View().Images() }
 
-// IndispensableImages returns the images whose standby copies must stay, see [world.World.IndispensableImages].
-func (p *Peer) IndispensableImages() []string { return p.state.View().IndispensableImages() }
-
 // ReleasedImages returns the images that the releases of projects need, see [deploys.Images].
 func (p *Peer) ReleasedImages() []string { return deploys.Images(p.state.View()) }
 

@@ -25,6 +25,8 @@ type Image struct {
 	Incomplete bool     `json:"incomplete,omitempty"` // the engine can run the image, but cannot save it
 
 	OtherArchs Architectures `json:"other_archs,omitempty"` // the engine has the image for these too; Content and Layers describe Arch
+
+	Standby bool `json:"-"` // the image is a standby copy, or is on another node that does not tell
 }
 
 // IDs returns all IDs that engines are known to have for the image.
@@ -80,11 +82,24 @@ type ImageDriver interface {
 	AdoptImage(ctx context.Context, name string) error
 }
 
-// StandbyDriver is an ImageDriver whose cleanup knows standby copies: images that a node has fetched only in case of a failover.
+// StandbyDriver is an ImageDriver that knows standby copies: images that a node has fetched only in case of a failover.
 type StandbyDriver interface {
 	ImageDriver
-	// MarkStandby marks the images as standby copies, until a container uses them.
-	MarkStandby(ctx context.Context, names []string) error
+	// MarkStandby marks the images as standby copies, except those that the engine had before the given time. The mark ends when a
+	// container uses the image, or when the image is named again, as by a push.
+	MarkStandby(ctx context.Context, names []string, since time.Time) error
+	// ListStandby returns the standby copies, each with those of the names that refer to it.
+	ListStandby(ctx context.Context, names []string) ([]StandbyCopy, error)
+	// RemoveStandby removes the image with that ID if it is still a standby copy, and reports whether it did.
+	RemoveStandby(ctx context.Context, id string) (removed bool, err error)
+}
+
+// A StandbyCopy is an image in the list of a [StandbyDriver].
+type StandbyCopy struct {
+	ID     string
+	Pinned string   // a name with a digest, by which other nodes find the image
+	Names  []string // those of the caller's names that refer to the image
+	Size   int64    // in bytes, without the layers that other images share
 }
 
 // ListedImage is an image in the list of an engine.

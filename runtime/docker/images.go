@@ -94,13 +94,18 @@ func (d *Driver) Tidy(ctx context.Context, needed, spare []string, keep time.Dur
 }
 
 // MarkStandby implements [runtime.StandbyDriver].
-func (d *Driver) MarkStandby(ctx context.Context, names []string) error {
-	return d.images.MarkStandby(ctx, names)
+func (d *Driver) MarkStandby(ctx context.Context, names []string, since time.Time) error {
+	return d.images.MarkStandby(ctx, names, since)
 }
 
-// RemoveStandby removes standby copies while the disk is nearly full, except those with the given names. Call it before Tidy.
-func (d *Driver) RemoveStandby(ctx context.Context, except []string) (freed int64, err error) {
-	return d.images.RemoveStandby(ctx, except)
+// ListStandby implements [runtime.StandbyDriver].
+func (d *Driver) ListStandby(ctx context.Context, names []string) ([]runtime.StandbyCopy, error) {
+	return d.images.ListStandby(ctx, names)
+}
+
+// RemoveStandby implements [runtime.StandbyDriver].
+func (d *Driver) RemoveStandby(ctx context.Context, id string) (removed bool, err error) {
+	return d.images.RemoveStandby(ctx, id)
 }
 
 // RemoveFiles removes the images in which orch deploy has packed files to mount, if this agent has brought them. It is for a node that

@@ -117,6 +117,53 @@ func TestTidy(t *testing.T) {
 	left("a person has given it a name", []string{"hand:1", "mine:1 tagged:1"})
 }
 
+// TestStandbyCopies marks images that a node has pulled, and checks which of them it may remove.
+func TestStandbyCopies(t *testing.T) {
+	cli := dockertest.Client(t)
+	r := rig{cli: cli, cluster: dockertest.Cluster(t, cli)}
+	registry := newRegistry(t, r)
+	d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node, Pulled: filepath.Join(t.TempDir(), "images.json")})
+	found := map[string]runtime.Image{}
+	var names []string
+	pull := func(short string) {
+		t.Helper()
+		name := registry.push(short + ":1")
+		testkit.Must(t, d.Prepare(t.Context(), runtime.Spec{Image: name}, nil))
+		pulled, err := d.FindImage(t.Context(), name)
+		testkit.Must(t, err)
+		found[short] = pulled
+		names = append(names, name)
+	}
+
+	pull("earlier")
+	began := time.Now()
+	for _, short := range []string{"standby", "pushed", "tagged", "used"} {
+		pull(short)
+	}
+	testkit.Must(t, d.MarkStandby(t.Context(), names, began))
+
+	testkit.Must(t, d.NameImage(t.Context(), found["pushed"], registry.host+"/pushed:1"))
+	testkit.Must(t, cli.ImageTag(t.Context(), found["tagged"].ID, registry.host+"/tagged:mine"))
+	config := &container.Config{Image: found["used"].ID, Labels: map[string]string{"orch.cluster": r.cluster}}
+	c, err := cli.ContainerCreate(t.Context(), config, nil, nil, nil, "")
+	testkit.Must(t, err)
+	defer func() { _ = cli.ContainerRemove(t.Context(), c.ID, container.RemoveOptions{RemoveVolumes: true}) }()
+
+	copies, err := d.ListStandby(t.Context(), names)
+	if err != nil || len(copies) != 1 || !slices.Equal(copies[0].Names, names[1:2]) {
+		t.Fatalf("got the copies %v (%v), want only %s", copies, err, names[1])
+	}
+	if got, err := d.FindImage(t.Context(), copies[0].Pinned); err != nil || !got.Standby {
+		t.Errorf("got %+v (%v) for %s, want the standby copy", got, err, copies[0].Pinned)
+	}
+
+	for short, pulled := range found {
+		if got, err := d.RemoveStandby(t.Context(), pulled.ID); err != nil || got != (short == "standby") {
+			t.Errorf("%s: got removed %t (%v), want that only the standby copy is removed", short, got, err)
+		}
+	}
+}
+
 // TestTidyCannotSave has a file that cannot be written, as on a full disk.
 func TestTidyCannotSave(t *testing.T) {
 	f := newFake(t)

@@ -71,19 +71,10 @@ func (w *World) hasCopyFor(id api.NodeID, job *record.Job, key record.SlotKey) b
 	return false
 }
 
-// IndispensableImages returns the images of the jobs that no other live node runs. A standby copy of these may be the last one.
-func (w *World) IndispensableImages() (images []string) {
-	for _, job := range w.CurrentJobs() {
-		runsElsewhere := false
-		for _, task := range w.Index.Slots.Get(job.Spec.Name) {
-			isCurrent := task.State == api.Running && task.Hash == job.Hash
-			runsElsewhere = runsElsewhere || isCurrent && task.Owner() != w.Self && w.Node(task.Owner()).Up()
-		}
-		if !runsElsewhere {
-			images = append(images, job.Spec.Images()...)
-		}
-	}
-	return images
+// IsLowForStandby reports whether standby copies should leave the disk. That is long before it is full and the node takes no tasks.
+func (d Disk) IsLowForStandby() bool {
+	const minFreePercent = 15
+	return d.Free < d.Size/100*minFreePercent || d.FreeInodes < d.Inodes/100*minFreePercent
 }
 
 // HasAmpleRoom reports whether the disk can take a standby copy of that size, and stay well above the level at which the cleanup
@@ -93,5 +84,6 @@ func (d Disk) HasAmpleRoom(imageSize int64) bool {
 		minFreePercent = 20
 		sizeFactor     = 4 // an engine may report the compressed size, and stores both forms
 	)
-	return d.Size == 0 || d.Free-sizeFactor*imageSize >= d.Size/100*minFreePercent
+	hasBytes := d.Size == 0 || d.Free-sizeFactor*imageSize >= d.Size/100*minFreePercent
+	return hasBytes && d.FreeInodes >= d.Inodes/100*minFreePercent
 }

@@ -14,6 +14,8 @@
 // If the connection breaks, the partial file is kept for an hour. The next attempt sends its length and hash, and any node that produces
 // the same bytes resumes the transfer. Engines of the same version produce identical archives. Otherwise the transfer restarts.
 //
+// A step that finds the disk full is repeated after standby copies have been removed: see room.go.
+//
 // Any node can fetch any image from another node's engine. This grants no new access, because a node can already make other nodes run such
 // an image.
 package images

@@ -56,6 +56,9 @@ func (d *download) run(ctx context.Context) (localID string, err error) {
 		if err == nil {
 			return localID, nil
 		}
+		if IsFull(context.Cause(ctx)) {
+			_ = os.Remove(d.path) // the transfer was canceled for its disk space; if this fails, removeStaleParts tries again
+		}
 		if ctx.Err() != nil {
 			return "", ctx.Err()
 		}
@@ -116,7 +119,7 @@ func (d *download) attempt(ctx context.Context, source Source) (localID string, 
 	}
 
 	tell("unpacking " + api.Bytes(size).String())
-	return d.images.cfg.Engine.LoadImage(ctx, source.ID, file)
+	return d.images.loadImage(ctx, source.ID, file)
 }
 
 // receive downloads the archive into file, resuming after the bytes that file has already. It returns the size of the archive.
@@ -148,11 +151,19 @@ func (d *download) receive(ctx context.Context, file *os.File, source Source, te
 	if response.Size > 0 {
 		expected = response.Size
 	}
-	if room, err := disk.RoomAt(d.images.cfg.Dir); err == nil && room.Free < expected-have {
-		return 0, fmt.Errorf("directory %s has only %s free, and the image needs %s",
-			d.images.cfg.Dir, api.Bytes(room.Free), api.Bytes(expected-have))
+	if err := d.images.WithRoom(ctx, func() error { return checkRoom(d.images.cfg.Dir, expected-have) }); err != nil {
+		return 0, err
 	}
-	return d.copyFrames(file, have, stream, func(size int64) { tell(progress(size, expected)) })
+	return d.copyFrames(d.images.writerWithRoom(ctx, file), have, stream, func(size int64) { tell(progress(size, expected)) })
+}
+
+// checkRoom fails if the directory is known to have fewer bytes free than needed.
+func checkRoom(dir string, needed int64) error {
+	room, err := disk.RoomAt(dir)
+	if err != nil || room.Free >= needed {
+		return nil
+	}
+	return noRoomError{fmt.Errorf("directory %s has only %s free, and the image needs %s", dir, api.Bytes(room.Free), api.Bytes(needed))}
 }
 
 // request asks the source for an archive, and returns its response unless that is a refusal.
@@ -175,7 +186,7 @@ func request(stream *p2p.Stream, q fetchRequest) (response fetchResponse, err er
 }
 
 // copyFrames appends the frames of stream to file, which has that size, and returns its new size. It calls report at intervals.
-func (d *download) copyFrames(file *os.File, size int64, stream *p2p.Stream, report func(size int64)) (int64, error) {
+func (d *download) copyFrames(file io.WriterAt, size int64, stream *p2p.Stream, report func(size int64)) (int64, error) {
 	var reported time.Time
 	for {
 		_ = stream.SetReadDeadline(time.Now().Add(idleTimeout))

@@ -9,17 +9,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/peer"
-
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
 const (
 	maxFindRequests     = 16               // how many nodes are asked for an image at once
 	registryIdleTimeout = 10 * time.Second // without progress from a registry, if another node has the image
-	repairSendTimeout   = 10 * time.Second // for a node to begin sending, before a repair asks the registry
 )
 
 // Fetch gets the images that a task of job needs before it starts: its own, and those of its image mounts.
@@ -63,21 +59,10 @@ func (i *Images) fetchImage(ctx context.Context, job string, spec runtime.Spec, 
 		return cmp.Or(err, checkNameOfFiles(image, spec.Image))
 	}
 
-	nodes := i.cfg.Nodes(job)
 	if spec.IsRepair {
 		progress(api.Pulling, "looking for the image") // a silent source must not look like a stalled start
 	}
-
-	// A repair asks the nodes first. Only a digest guarantees that they have the same image as the registry.
-	if spec.IsRepair && isPinned(spec.Image) {
-		found := i.findFirst(ctx, spec.Image, nodes)
-		if len(found) == 0 {
-			nodes = nil // a second search would wait for the failed node again
-		} else if i.fetchPromptly(ctx, spec, found, progress) == nil {
-			return nil
-		}
-	}
-	return i.fetchMissing(ctx, job, spec, nodes, progress)
+	return i.fetchMissing(ctx, job, spec, progress)
 }
 
 // checkNameOfFiles fails if a job refers to an uploaded directory by an image ID or another name. A token's right to a directory is
@@ -91,15 +76,14 @@ func checkNameOfFiles(image runtime.Image, name string) error {
 }
 
 // fetchMissing gets an image that this node lacks, from a registry or from one of the nodes.
-func (i *Images) fetchMissing(
-	ctx context.Context, job string, spec runtime.Spec, nodes []peer.ID, progress func(api.TaskState, string),
-) error {
+func (i *Images) fetchMissing(ctx context.Context, job string, spec runtime.Spec, progress func(api.TaskState, string)) error {
+	nodes := i.cfg.Nodes(job)
 	near := nodes[:min(maxFindRequests, len(nodes))]
 	found := i.Find(ctx, spec.Image, near)
 
 	var pullErr error
 	if registryComesFirst(spec, found) {
-		pullErr = pull(ctx, i.cfg.Engine, spec, len(found) > 0, progress)
+		pullErr = i.pull(ctx, spec, len(found) > 0, progress)
 		if !errors.Is(pullErr, runtime.ErrNoImage) || errors.Is(pullErr, runtime.ErrNoPlatform) {
 			return pullErr
 		}
@@ -121,44 +105,10 @@ func (i *Images) fetchMissing(
 		return nil
 	case pullErr != nil:
 		return fmt.Errorf("%w; also failed to copy the image from another node: %w", pullErr, err)
-	case spec.Pull != "never" && isPinned(spec.Image) && pull(ctx, i.cfg.Engine, spec, true, progress) == nil:
+	case spec.Pull != "never" && isPinned(spec.Image) && i.pull(ctx, spec, true, progress) == nil:
 		return nil // the digest guarantees that this is the same image
 	}
 	return err
-}
-
-// findFirst is like [Images.Find], but returns as soon as one node can send the image. A node that has just failed may still be listed.
-func (i *Images) findFirst(ctx context.Context, name string, nodes []peer.ID) (found []Source) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	answers := make(chan []Source, len(nodes))
-	for _, node := range nodes {
-		go func() { answers <- i.Find(ctx, name, []peer.ID{node}) }()
-	}
-
-	for range nodes {
-		found = append(found, <-answers...)
-		if slices.ContainsFunc(found, Source.canSend) {
-			break
-		}
-	}
-	return found
-}
-
-// fetchPromptly is like [Images.fetchFromNodes], but does not wait for a hung source if a registry may have the image.
-func (i *Images) fetchPromptly(ctx context.Context, spec runtime.Spec, from []Source, progress func(api.TaskState, string)) error {
-	if !registryComesFirst(spec, from) {
-		return i.fetchFromNodes(ctx, spec.Image, from, progress)
-	}
-
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	late := time.AfterFunc(repairSendTimeout, cancel)
-	defer late.Stop()
-	return i.fetchFromNodes(ctx, spec.Image, from, func(state api.TaskState, detail string) {
-		late.Stop()
-		progress(state, detail)
-	})
 }
 
 // registryComesFirst reports whether to ask the registry for the image of spec before the nodes that were found to have it.
@@ -172,7 +122,7 @@ func isPinned(image string) bool { return strings.Contains(image, "@") }
 func nowhereError(job, image string, pullErr error) error {
 	name, _, _ := strings.Cut(image, "@")
 	switch {
-	case pullErr == nil, disk.IsFull(pullErr):
+	case pullErr == nil, IsFull(pullErr):
 		return pullErr // with pull "never", Start says what is wrong
 	case isPinned(image): // the image may have come from a push, or its registry may only be down or limited
 		return fmt.Errorf("no node has image %s, and the pull failed (%w); if it is not from a registry, %s", name, pullErr, Advice(job, image))
@@ -201,9 +151,13 @@ func (i *Images) fetchFromNodes(ctx context.Context, name string, from []Source,
 	return i.name(ctx, image, name, from[0])
 }
 
-// pull gets the image of spec from a registry. If another node has it too, it does not wait long for a
-// registry that is silent.
-func pull(ctx context.Context, d runtime.Driver, spec runtime.Spec, elsewhere bool, progress func(api.TaskState, string)) error {
+// pull gets the image of spec from a registry, making room for it if necessary.
+func (i *Images) pull(ctx context.Context, spec runtime.Spec, elsewhere bool, progress func(api.TaskState, string)) error {
+	return i.WithRoom(ctx, func() error { return pullOnce(ctx, i.cfg.Engine, spec, elsewhere, progress) })
+}
+
+// pullOnce has the engine pull the image of spec. If another node has it too, it does not wait long for a registry that is silent.
+func pullOnce(ctx context.Context, d runtime.Driver, spec runtime.Spec, elsewhere bool, progress func(api.TaskState, string)) error {
 	if !elsewhere {
 		return d.Prepare(ctx, spec, progress)
 	}

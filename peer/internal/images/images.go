@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -51,7 +52,8 @@ type Config struct {
 
 // Images transfers images from and to other nodes. It stops serving when cfg.Tunnel is closed.
 type Images struct {
-	cfg Config
+	cfg       Config
+	roomMaker atomic.Pointer[RoomMaker]
 
 	mu        sync.Mutex               // guards the maps
 	transfers map[string]*transfer     // incoming, by [transferKey]
@@ -91,7 +93,8 @@ type findRequest struct {
 }
 
 type findResponse struct {
-	Image *runtime.Image `json:"image,omitempty"`
+	Image    *runtime.Image `json:"image,omitempty"`
+	Ordinary bool           `json:"ordinary,omitempty"` // the image is no standby copy; nodes of 0.8.0 and earlier do not tell
 }
 
 // Find asks nodes at the same time whether they have an image for the processor of this one. The
@@ -113,6 +116,7 @@ func (i *Images) Find(ctx context.Context, name string, nodes []peer.ID) []Sourc
 	var found []Source
 	for at, a := range answers {
 		if a.Image != nil {
+			a.Image.Standby = !a.Ordinary
 			found = append(found, Source{nodes[at], *a.Image})
 		}
 	}
@@ -128,7 +132,7 @@ func (i *Images) serveFind(ctx context.Context, s *p2p.Stream) error {
 	if err != nil || !found.For(q.Arch) {
 		return s.Send(findResponse{})
 	}
-	return s.Send(findResponse{&found})
+	return s.Send(findResponse{Image: &found, Ordinary: !found.Standby})
 }
 
 // partPath returns the path of the file into which the transfer with that key downloads.

@@ -18,11 +18,13 @@ func (i *Images) Load(ctx context.Context, load api.ImageLoad, archive io.Reader
 		return err
 	}
 	defer file.Close()
+
 	id := load.ID
+	to := i.writerWithRoom(ctx, file)
 	if api.IsFilesImage(load.Image) {
-		id, err = packFiles(file, load.Image, i.cfg.Arch, archive)
+		id, err = packFiles(to, load.Image, i.cfg.Arch, archive)
 	} else {
-		_, err = io.Copy(io.NewOffsetWriter(file, 0), archive)
+		_, err = io.Copy(io.NewOffsetWriter(to, 0), archive)
 	}
 	if err != nil {
 		return err
@@ -35,7 +37,7 @@ func (i *Images) Load(ctx context.Context, load api.ImageLoad, archive io.Reader
 		}
 	}
 
-	localID, err := i.cfg.Engine.LoadImage(ctx, id, file.File)
+	localID, err := i.loadImage(ctx, id, file.File)
 	if errors.Is(err, runtime.ErrOtherImage) {
 		return api.Errorf(api.Invalid, "%.300s", err).WithHint("to create the archive, run: docker save ID")
 	}

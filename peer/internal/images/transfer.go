@@ -18,10 +18,11 @@ import (
 
 // transfer is an image that is on its way to this node.
 type transfer struct {
-	done    chan struct{}
-	detail  atomic.Value // the latest progress message, a string
-	localID string       // the image's ID in the local engine; like err, valid only once done is closed
-	err     error
+	done      chan struct{}
+	isStandby bool         // it fetches a standby copy, and so makes no room
+	detail    atomic.Value // the latest progress message, a string
+	localID   string       // the image's ID in the local engine; like err, valid only once done is closed
+	err       error
 }
 
 // transferKey returns the key under which concurrent transfers of an image are merged.
@@ -94,7 +95,7 @@ func (i *Images) merge(ctx context.Context, key string, tell func(string), fetch
 		i.mu.Lock()
 		t, exists := i.transfers[key]
 		if !exists {
-			t = &transfer{done: make(chan struct{})}
+			t = &transfer{done: make(chan struct{}), isStandby: isForStandby(ctx)}
 			i.transfers[key] = t
 		}
 		i.mu.Unlock()
@@ -114,7 +115,9 @@ func (i *Images) merge(ctx context.Context, key string, tell func(string), fetch
 		if err := t.wait(ctx, tell); err != nil {
 			return "", err
 		}
-		if !errors.Is(t.err, context.Canceled) { // else the caller that began it has given up, and this one retries
+
+		// This caller retries if the one that began the transfer has given up.
+		if gaveUp := errors.Is(t.err, context.Canceled) || t.isStandby && IsFull(t.err); !gaveUp {
 			return t.localID, t.err
 		}
 	}

@@ -236,7 +236,10 @@ func (w *worker) run(ctx context.Context, e *effect.Run) error {
 		return err
 	}
 
-	e.Container, err = driver.Start(ctx, e.Spec, report)
+	err = w.images.WithRoom(ctx, func() (err error) {
+		e.Container, err = driver.Start(ctx, e.Spec, report)
+		return err
+	})
 	startDone()
 	if err != nil {
 		return err
@@ -264,7 +267,7 @@ func (w *worker) fetch(ctx context.Context, e effect.Fetch) error {
 	if err := w.fetchImages(ctx, driver, e.Job, e.Spec, report); err != nil {
 		return err
 	}
-	return driver.Prepare(ctx, e.Spec, report)
+	return w.images.WithRoom(ctx, func() error { return driver.Prepare(ctx, e.Spec, report) })
 }
 
 // fetchImages fetches the images for a task that is about to start. It does nothing if the driver uses no images, or if this node does not

@@ -3,12 +3,15 @@ package standby
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/images"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -18,7 +21,7 @@ import (
 // This file makes the standby copies for which other nodes ask.
 
 var (
-	errNoRoom  = errors.New("the disk has too little free space")
+	errNoRoom  = fmt.Errorf("the disk has too little free space for a standby copy: %w", syscall.ENOSPC)
 	errStalled = errors.New("no progress within the job's start timeout")
 )
 
@@ -29,10 +32,16 @@ func (k *Keeper) serveFetch(ctx context.Context, req rpc.StandbyRequest) (rpc.St
 	}
 
 	job := k.state.View().Index.Job(req.Job)
-	if job == nil || job.Removed || job.Hash != req.Hash || !k.fetching.CompareAndSwap(false, true) {
+	if job == nil || job.Removed || job.Hash != req.Hash {
 		return rpc.StandbyResponse{Outcome: rpc.StandbyBusy}, nil
 	}
-	defer k.fetching.Store(false)
+
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	if refusal := k.fetches.enter(cancel); refusal != "" {
+		return rpc.StandbyResponse{Outcome: refusal}, nil
+	}
+	defer k.fetches.leave()
 
 	log := k.state.Log.WithField("job", req.Job).WithField("image", job.Spec.PinnedImage())
 	err := k.fetch(ctx, &job.Spec)
@@ -42,7 +51,7 @@ func (k *Keeper) serveFetch(ctx context.Context, req rpc.StandbyRequest) (rpc.St
 	}
 
 	log.WithError(err).Warn("failed to fetch a standby copy of an image")
-	if errors.Is(err, errNoRoom) || errors.Is(err, runtime.ErrNoPlatform) {
+	if images.IsFull(err) || errors.Is(err, runtime.ErrNoPlatform) {
 		return rpc.StandbyResponse{Outcome: rpc.StandbyDeclined}, nil
 	}
 	return rpc.StandbyResponse{Outcome: rpc.StandbyFailed}, nil
@@ -50,6 +59,7 @@ func (k *Keeper) serveFetch(ctx context.Context, req rpc.StandbyRequest) (rpc.St
 
 // fetch gets the job's images, and marks those that were missing as standby copies.
 func (k *Keeper) fetch(ctx context.Context, job *api.Job) error {
+	began := time.Now()
 	missing := slices.DeleteFunc(job.Images(), func(name string) bool {
 		_, err := k.engine.FindImage(ctx, name)
 		return !errors.Is(err, runtime.ErrNoImage)
@@ -73,7 +83,10 @@ func (k *Keeper) fetch(ctx context.Context, job *api.Job) error {
 		}
 	}
 	spec := runtime.Spec{Image: job.PinnedImage(), Pull: job.Pull, Access: job.Access()}
-	if err := k.images.Fetch(ctx, job.Name, spec, progress); err != nil {
+	err := k.images.FetchStandby(ctx, job.Name, spec, progress)
+
+	// A fetch that has failed may have brought some of the images.
+	if err := errors.Join(err, k.mark(context.WithoutCancel(ctx), missing, began)); err != nil {
 		return errors.Join(context.Cause(ctx), err)
 	}
 
@@ -84,21 +97,42 @@ func (k *Keeper) fetch(ctx context.Context, job *api.Job) error {
 
 	// A bid uses the driver's old list of images if the engine is slow. Refresh that list now, so that this node wins the repair.
 	k.engine.HasImage(spec.Image)
-
-	if engine, ok := k.engine.(runtime.StandbyDriver); ok {
-		return engine.MarkStandby(ctx, missing)
-	}
 	return nil
+}
+
+// mark marks as standby copies those of the images that have arrived since the given time.
+func (k *Keeper) mark(ctx context.Context, names []string, since time.Time) error {
+	if k.store == nil {
+		return nil
+	}
+
+	arrived := slices.DeleteFunc(names, func(name string) bool {
+		_, err := k.engine.FindImage(ctx, name)
+		return errors.Is(err, runtime.ErrNoImage)
+	})
+	return k.store.MarkStandby(ctx, arrived, since)
 }
 
 // hasAmpleRoom checks the engine's disks, and that of the data directory, through which a transfer passes.
 func (k *Keeper) hasAmpleRoom(size int64) bool {
-	disks := []world.Disk{state.Get(k.state, func(c *core.Core) world.Disk { return c.Machine.Disk() })}
-	if engine, ok := k.engine.(runtime.DiskDriver); ok {
-		for _, dir := range engine.Dirs() {
-			room, _ := disk.RoomAt(dir) // zero if the agent does not see the engine's files
-			disks = append(disks, world.Disk{Free: room.Free, Size: room.Size})
+	return !slices.ContainsFunc(append(k.engineDisks(), k.dataDisk()), func(d world.Disk) bool { return !d.HasAmpleRoom(size) })
+}
+
+func (k *Keeper) dataDisk() world.Disk {
+	return state.Get(k.state, func(c *core.Core) world.Disk { return c.Machine.Disk() })
+}
+
+// engineDisks returns those disks of the engine that the agent can see.
+func (k *Keeper) engineDisks() (disks []world.Disk) {
+	engine, ok := k.engine.(runtime.DiskDriver)
+	if !ok {
+		return nil
+	}
+
+	for _, dir := range engine.Dirs() {
+		if room, err := disk.RoomAt(dir); err == nil {
+			disks = append(disks, world.Disk{Free: room.Free, Size: room.Size, FreeInodes: room.FreeInodes, Inodes: room.Inodes})
 		}
 	}
-	return !slices.ContainsFunc(disks, func(d world.Disk) bool { return !d.HasAmpleRoom(size) })
+	return disks
 }

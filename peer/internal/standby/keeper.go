@@ -2,11 +2,13 @@
 //
 // The node that runs a service asks the nodes from [world.World.StandbyNodes] in turn, until one of them has fetched the image.
 // Nothing is recorded in the table: after a restart, that node finds the copy by asking for it.
+//
+// Each node removes its own copies, after it has asked the others who else has the image: see held.go.
 package standby
 
 import (
 	"context"
-	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -28,6 +30,7 @@ const (
 	alertAfter = 3  // tries in a row with failed fetches
 
 	fetchLimit = time.Hour
+	holderWait = 3 * time.Minute  // for an unreachable node with a copy, which may only be rebooting
 	firstPause = 30 * time.Second // after a try without success; it doubles with each one
 	checkEvery = 15 * time.Minute // the longest pause, also between two checks that nobody has pruned a copy
 )
@@ -36,11 +39,15 @@ const (
 type Keeper struct {
 	state  *state.State
 	images *images.Images
-	engine runtime.ImageDriver // nil if this node transfers no images
+	engine runtime.ImageDriver   // nil if this node transfers no images
+	store  runtime.StandbyDriver // the same engine; nil if it does not know standby copies
 
 	found    state.Poller
 	services map[string]*service // by job; only Run uses it
-	fetching atomic.Bool         // this node is fetching a standby copy
+	fetches  fetchGate
+
+	removing sync.Mutex   // is held while copies are examined and removed
+	freed    atomic.Int64 // how often space has been freed
 }
 
 // A service is what a Keeper remembers of one version of a job that runs only on this node.
@@ -59,13 +66,23 @@ func New(s *state.State, transfers *images.Images) *Keeper {
 	k := &Keeper{state: s, images: transfers}
 	if transfers != nil {
 		k.engine = state.DriverWith[runtime.ImageDriver](s)
+		k.store = state.DriverWith[runtime.StandbyDriver](s)
+	}
+	if k.store != nil {
+		transfers.OnFullDisk(k)
 	}
 	rpc.FetchStandby.Handle(s.RPC, k.serveFetch)
 	return k
 }
 
-// Run looks after the images of this node's services until ctx ends. It returns nil.
+// Run looks after the images of this node's services, and after its own copies, until ctx ends. It returns nil.
 func (k *Keeper) Run(ctx context.Context) error {
+	var work sync.WaitGroup
+	defer work.Wait()
+	if k.store != nil {
+		work.Go(func() { k.tidy(ctx) })
+	}
+
 	if k.engine != nil {
 		k.found.Run(ctx, k.state.View, func(w *world.World) []alerts.Condition { return k.round(ctx, w) })
 	}
@@ -87,10 +104,16 @@ func (k *Keeper) round(ctx context.Context, w *world.World) (out []alerts.Condit
 		}
 
 		s := last[name]
-		if s == nil || s.hash != job.Hash || s.holder != "" && !w.Node(s.holder).Up() {
+		if s == nil || s.hash != job.Hash || s.holder != "" && w.Node(s.holder).PresenceAt(time.Now(), holderWait) == world.Gone {
 			s = &service{hash: job.Hash}
 		}
 		k.services[name] = s
+
+		// The copy is checked soon after its node has returned, when the engine is up again too.
+		if s.holder != "" && !w.Node(s.holder).Up() {
+			s.triedAt = time.Now()
+			s.pause = firstPause
+		}
 
 		isDue := time.Since(s.triedAt) >= s.pause
 		if s.holder != "" && !isDue {
@@ -98,7 +121,7 @@ func (k *Keeper) round(ctx context.Context, w *world.World) (out []alerts.Condit
 		}
 		if nodes := w.StandbyNodes(job, task); isDue || len(nodes) != s.suitable {
 			s.suitable = len(nodes)
-			k.try(ctx, job, s, nodes[:min(len(nodes), maxNodes)])
+			k.try(ctx, job, s, firstFew(nodes))
 		}
 		if s.failures >= alertAfter {
 			out = append(out, alerts.Condition{Fact: alerts.UncopiedImage{Job: name, To: s.failedOn}})
@@ -106,6 +129,9 @@ func (k *Keeper) round(ctx context.Context, w *world.World) (out []alerts.Condit
 	}
 	return out
 }
+
+// firstFew returns as many of the nodes as are asked for one service.
+func firstFew(nodes []api.NodeID) []api.NodeID { return nodes[:min(len(nodes), maxNodes)] }
 
 // try finds or makes a standby copy on one of the nodes, and sets the time of the next try.
 func (k *Keeper) try(ctx context.Context, job *record.Job, s *service, nodes []api.NodeID) {
@@ -153,6 +179,17 @@ func (k *Keeper) try(ctx context.Context, job *record.Job, s *service, nodes []a
 
 // findHolder returns the first of the nodes that has all images of the job, or "".
 func (k *Keeper) findHolder(ctx context.Context, job *record.Job, nodes []api.NodeID) api.NodeID {
+	holders := k.findHolders(ctx, job.Spec.Images(), nodes)
+	for _, node := range nodes {
+		if _, has := holders[node]; has {
+			return node
+		}
+	}
+	return ""
+}
+
+// findHolders returns those of the nodes that confirm that they have all the images. The value is true if none is a standby copy there.
+func (k *Keeper) findHolders(ctx context.Context, names []string, nodes []api.NodeID) map[api.NodeID]bool {
 	var peers []peer.ID
 	for _, node := range nodes {
 		if id, err := k.state.RPC.PeerID(node); err == nil {
@@ -160,16 +197,21 @@ func (k *Keeper) findHolder(ctx context.Context, job *record.Job, nodes []api.No
 		}
 	}
 
-	for _, image := range job.Spec.Images() {
-		sources := k.images.Find(ctx, image, peers)
-		peers = slices.DeleteFunc(peers, func(id peer.ID) bool {
-			return !slices.ContainsFunc(sources, func(source images.Source) bool { return source.Node == id })
-		})
+	hasStandby := map[peer.ID]bool{}
+	for _, name := range names {
+		sources := k.images.Find(ctx, name, peers)
+		peers = nil
+		for _, source := range sources {
+			peers = append(peers, source.Node)
+			hasStandby[source.Node] = hasStandby[source.Node] || source.Standby
+		}
 	}
-	if len(peers) == 0 {
-		return ""
+
+	holders := map[api.NodeID]bool{}
+	for _, id := range peers {
+		holders[k.state.RPC.NodeID(id)] = !hasStandby[id]
 	}
-	return k.state.RPC.NodeID(peers[0])
+	return holders
 }
 
 // askToFetch has a node fetch the job's images. It returns "" if the outcome is unknown.

@@ -27,28 +27,67 @@ type engine struct {
 	unused
 
 	rig    *rig
-	images sync.Map
+	images sync.Map     // by name: whether the image is a standby copy
+	room   atomic.Int64 // how many images fill the disk; 0 is no limit
+	isOld  atomic.Bool  // like a node of 0.8.0, it removes no copy and calls no image ordinary
 }
 
 type unused struct{ runtime.ImageDriver }
 
-func (e *engine) FindImage(_ context.Context, name string) (runtime.Image, error) {
-	if _, ok := e.images.Load(name); !ok {
-		return runtime.Image{}, runtime.ErrNoImage
+var errFull = errors.New("write /var/lib/docker/tmp/blob: no space left on device: unknown")
+
+func (e *engine) names() (names []string) {
+	for name := range e.images.Range {
+		names = append(names, name.(string))
 	}
-	return runtime.Image{ID: "sha256:" + name, Size: 1 << 20, Digests: []string{name}}, nil
+	return names
 }
 
-func (e *engine) Prepare(ctx context.Context, spec runtime.Spec, _ func(api.TaskState, string)) error {
+func (e *engine) isFull() bool { return e.room.Load() > 0 && int64(len(e.names())) >= e.room.Load() }
+
+func (e *engine) HasImage(name string) bool {
+	_, has := e.images.Load(name)
+	return has
+}
+
+func (e *engine) FindImage(_ context.Context, name string) (runtime.Image, error) {
+	name = strings.TrimPrefix(name, "sha256:")
+	isStandby, ok := e.images.Load(name)
+	if !ok {
+		return runtime.Image{}, runtime.ErrNoImage
+	}
+	return runtime.Image{ID: "sha256:" + name, Size: 1 << 20, Digests: []string{name}, Standby: isStandby.(bool) || e.isOld.Load()}, nil
+}
+
+func (e *engine) Prepare(ctx context.Context, spec runtime.Spec, progress func(api.TaskState, string)) error {
+	if e.HasImage(spec.Image) {
+		return nil
+	}
+
 	e.rig.pulls.Add(1)
+	if pull := e.rig.failingPull.Load(); pull != nil {
+		return (*pull)(ctx, progress)
+	}
 	if e.rig.broken.Load() || !timing.Sleep(ctx, time.Duration(e.rig.pullTime.Load())) {
 		return runtime.ErrNoImage
 	}
-	e.images.Store(spec.Image, true)
+	if e.isFull() {
+		return errors.Join(runtime.ErrNoImage, errFull)
+	}
+	e.images.Store(spec.Image, false)
 	return nil
 }
 
+func (e *engine) Start(ctx context.Context, spec runtime.Spec, progress func(api.TaskState, string)) (runtime.Container, error) {
+	if e.isFull() {
+		return runtime.Container{}, errFull
+	}
+	e.images.CompareAndSwap(spec.Image, true, false)
+	return e.Driver.Start(ctx, spec, progress)
+}
+
 func (e *engine) SaveImage(_ context.Context, id string) (io.ReadCloser, error) {
+	e.rig.saves.Add(1)
 	if e.rig.broken.Load() {
 		return nil, errors.New("input/output error")
 	}
@@ -56,17 +95,60 @@ func (e *engine) SaveImage(_ context.Context, id string) (io.ReadCloser, error) 
 }
 
 func (e *engine) LoadImage(_ context.Context, id string, _ *os.File) (string, error) {
-	e.images.Store(strings.TrimPrefix(id, "sha256:"), true)
+	if e.isFull() {
+		return "", errFull
+	}
+	e.images.Store(strings.TrimPrefix(id, "sha256:"), false)
 	return id, nil
 }
 
 func (*engine) NameImage(context.Context, runtime.Image, string) error { return nil }
 
+func (e *engine) MarkStandby(_ context.Context, names []string, _ time.Time) error {
+	for _, name := range names {
+		e.images.Store(name, true)
+	}
+	return nil
+}
+
+func (e *engine) ListStandby(_ context.Context, needed []string) (copies []runtime.StandbyCopy, _ error) {
+	for name, isStandby := range e.images.Range {
+		c := runtime.StandbyCopy{ID: "sha256:" + name.(string), Pinned: name.(string)}
+		if slices.Contains(needed, c.Pinned) {
+			c.Names = []string{c.Pinned}
+		}
+		if isStandby.(bool) && !e.isOld.Load() {
+			copies = append(copies, c)
+		}
+	}
+	return copies, nil
+}
+
+func (e *engine) RemoveStandby(_ context.Context, id string) (bool, error) {
+	return e.images.CompareAndDelete(strings.TrimPrefix(id, "sha256:"), true), nil
+}
+
+func (*engine) ListImages(context.Context) ([]runtime.ListedImage, error) { return nil, nil }
+
+func (e *engine) TagDigest(_ context.Context, name string) (string, error) {
+	if e.rig.broken.Load() || e.rig.isDeleted.Load() {
+		return "", errors.New("not found")
+	}
+	_, digest, _ := strings.Cut(name, "@")
+	return digest, nil
+}
+
+// A pull stands for a request to a failing registry.
+type pull func(ctx context.Context, progress func(api.TaskState, string)) error
+
 type rig struct {
 	*peertest.Cluster
 	engines         map[*peertest.Node]*engine
 	pulls, pullTime atomic.Int64
+	saves           atomic.Int64
 	broken          atomic.Bool // pulls and transfers fail
+	isDeleted       atomic.Bool // the registry confirms no image
+	failingPull     atomic.Pointer[pull]
 }
 
 func withRig(t *testing.T, nodes int, test func(*rig)) {
@@ -132,21 +214,64 @@ func TestWhichJobsGetACopy(t *testing.T) {
 	})
 }
 
-func TestRepairNeedsNoRegistry(t *testing.T) {
+// runWithCopy runs a service, and returns the node that gets its standby copy.
+func (r *rig) runWithCopy(job api.Job) *peertest.Node {
+	r.Run(time.Minute, job)
+	r.Within(30*time.Second, "a second node has the image", r.hasCopies(job, 1))
+	return r.copies(job)[0]
+}
+
+func TestPrunedCopyReturnsAndServesARepair(t *testing.T) {
 	withRig(t, 3, func(r *rig) {
 		job := pinned("app")
-		r.Run(time.Minute, job)
-		r.Within(30*time.Second, "a second node has the image", r.hasCopies(job, 1))
-		r.engines[r.copies(job)[0]].images.Clear()
+		r.engines[r.runWithCopy(job)].images.Clear()
 		r.Pass(16 * time.Minute)
 		r.Holds("a pruned copy returns", r.hasCopies(job, 1))
 
 		pulls := r.pulls.Load()
-		r.Did(r.copies(job)[0].Agent.CordonNode(r.T.Context(), "self"))
+		r.Did(r.Rest(r.OwnerOf("app.0"), r.copies(job)[0])[0].Agent.CordonNode(r.T.Context(), "self"))
 		r.Crash(r.OwnerOf("app.0"))
-		r.Within(time.Minute, "the third node runs the task", peertest.Running(1, "app", r.Live()...))
-		r.Holds("the registry was not asked", peertest.Is(r.pulls.Load, pulls))
+		r.Within(time.Minute, "the node with the copy runs the task", peertest.Running(1, "app", r.Live()...))
+		r.Holds("nobody was asked", peertest.AllOf(peertest.Is(r.pulls.Load, pulls), peertest.Is(r.saves.Load, 0)))
 	})
+}
+
+func TestRepairOnANodeWithoutTheCopy(t *testing.T) {
+	refuses := func(context.Context, func(api.TaskState, string)) error { return runtime.ErrNoImage }
+	isSilent := func(ctx context.Context, _ func(api.TaskState, string)) error {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	stops := func(ctx context.Context, progress func(api.TaskState, string)) error {
+		timing.Sleep(ctx, 5*time.Second)
+		progress(api.Pulling, "40%")
+		return isSilent(ctx, progress)
+	}
+
+	for _, tt := range []struct {
+		registry  string
+		pull      pull
+		limit     time.Duration
+		transfers int64
+	}{
+		{"works", nil, 3 * time.Second, 0},
+		{"refuses", refuses, 3 * time.Second, 1},
+		{"is silent", isSilent, 13 * time.Second, 1},
+		{"stops", stops, 18 * time.Second, 1},
+	} {
+		t.Run(tt.registry, func(t *testing.T) {
+			withRig(t, 3, func(r *rig) {
+				r.Did(r.runWithCopy(pinned("app")).Agent.CordonNode(r.T.Context(), "self"))
+				if tt.pull != nil {
+					r.failingPull.Store(&tt.pull)
+				}
+
+				r.Crash(r.OwnerOf("app.0"))
+				r.Within(tt.limit, "the third node runs the task", peertest.Running(1, "app", r.Live()...))
+				r.Holds("transfers from the node with the copy", peertest.Is(r.saves.Load, tt.transfers))
+			})
+		})
+	}
 }
 
 func TestOneFetchAtATime(t *testing.T) {

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -35,10 +34,7 @@ func (a *agent) tidyImages(ctx context.Context, p *peer.Peer) {
 		var freed int64
 		needed, err := p.Images()
 		if err == nil {
-			standby, standbyErr := engine.RemoveStandby(ctx, p.IndispensableImages())
 			freed, err = engine.Tidy(ctx, needed, p.ReleasedImages(), a.KeepImages)
-			freed += standby
-			err = cmp.Or(err, standbyErr)
 		}
 		a.freed.Add(float64(freed))
 		switch {

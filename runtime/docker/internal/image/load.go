@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"syscall"
 	"time"
 
 	imagetypes "github.com/docker/docker/api/types/image"
@@ -47,7 +48,8 @@ func (s *Store) Load(ctx context.Context, id string, file *os.File) (localID str
 	timeout := loadTime + time.Duration(info.Size()/loadRate)*time.Second
 	err = s.engine.Do(ctx, timeout, func(ctx context.Context, conn *engine.Conn) (err error) {
 		if free, total := s.disk(conn); total > 0 && int64(free) < info.Size() {
-			return fmt.Errorf("the docker engine's disk has only %s free, and the image needs %s", api.Bytes(free), api.Bytes(info.Size()))
+			err := fmt.Errorf("the docker engine's disk has only %s free, and the image needs %s", api.Bytes(free), api.Bytes(info.Size()))
+			return engine.WithKind(syscall.ENOSPC, err)
 		}
 
 		var body io.Reader
@@ -64,7 +66,8 @@ func (s *Store) Load(ctx context.Context, id string, file *os.File) (localID str
 	})
 
 	// The stores report a missing layer in several ways, so any failure is a reason to send the whole image. A full disk is not.
-	if err != nil && archive.IsPartial() && ctx.Err() == nil && !strings.Contains(err.Error(), engine.DiskFull) {
+	isFull := err != nil && (errors.Is(err, syscall.ENOSPC) || strings.Contains(err.Error(), engine.DiskFull))
+	if err != nil && archive.IsPartial() && ctx.Err() == nil && !isFull {
 		err = engine.WithKind(runtime.ErrNeedsAllLayers, err)
 	}
 	return localID, err

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"time"
 
 	imagetypes "github.com/docker/docker/api/types/image"
 
@@ -140,6 +141,12 @@ func (s *Store) noteImage(ctx context.Context, conn *engine.Conn, name string, p
 		full, _ := canonical(name)
 		if !notes.addName(in.ID, full) && !present[in.ID] {
 			notes.Images = append(notes.Images, note{ID: in.ID, Names: []string{full}})
+		}
+
+		// The note may be left from a copy of the image that has been pruned.
+		if at := slices.IndexFunc(notes.Images, func(n note) bool { return n.ID == in.ID }); !present[in.ID] {
+			notes.Images[at].broughtAt = time.Now()
+			notes.Images[at].Standby = false
 		}
 	})
 }

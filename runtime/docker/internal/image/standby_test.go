@@ -7,31 +7,26 @@ import (
 	imagetypes "github.com/docker/docker/api/types/image"
 )
 
-func TestSurplusStandby(t *testing.T) {
+func TestUpdateStandby(t *testing.T) {
+	now := time.Now()
 	for _, tt := range []struct {
-		name               string
-		free               uint64
-		needed, used, want string
+		name           string
+		note           note
+		used, tag      string
+		listed, marked bool
 	}{
-		{name: "enough room", free: 15},
-		{name: "the largest is enough", free: 10, want: "b"},
-		{name: "only standby copies", free: 0, want: "ba"},
-		{name: "the last copy", free: 0, needed: "b", want: "a"},
-		{name: "once used by a task", free: 0, used: "b", want: "a"},
+		{name: "a standby copy", note: note{ID: "a", Standby: true}, listed: true, marked: true},
+		{name: "an ordinary image", note: note{ID: "a"}},
+		{name: "used by a container", note: note{ID: "a", Standby: true}, used: "a"},
+		{name: "tagged by a user", note: note{ID: "a", Standby: true}, tag: "mine:1"},
+		{name: "pruned", note: note{ID: "b", Standby: true}},
+		{name: "newer than the inventory", note: note{ID: "b", Standby: true, broughtAt: now.Add(time.Second)}, marked: true},
 	} {
-		inv := inventory{
-			Images: []imagetypes.Summary{{ID: "a", Size: 2}, {ID: "b", Size: 6}, {ID: "c", Size: 9}},
-			Needed: []string{tt.needed}, Used: map[string]bool{tt.used: true}, Free: tt.free, Total: 100,
-		}
-		notes, _ := unneeded([]note{{ID: "a", Standby: true}, {ID: "b", Standby: true}, {ID: "c"}}, inv, time.Hour)
-		inv.Used = nil
-
-		got := ""
-		for _, image := range surplusStandby(notes, inv) {
-			got += image.ID
-		}
-		if got != tt.want {
-			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+		inv := inventory{Now: now, Images: []imagetypes.Summary{{ID: "a", RepoTags: []string{tt.tag}}}, Used: map[string]bool{tt.used: true}}
+		notes := []note{tt.note}
+		listed := len(updateStandby(notes, inv)) > 0
+		if listed != tt.listed || notes[0].Standby != tt.marked {
+			t.Errorf("%s: got listed %t and marked %t, want %t and %t", tt.name, listed, notes[0].Standby, tt.listed, tt.marked)
 		}
 	}
 }

@@ -44,6 +44,7 @@ func (s *Store) describe(ctx context.Context, conn *engine.Conn, in inspection) 
 	image := runtime.Image{
 		ID: in.ID, Size: in.Size, Arch: in.Architecture, Digests: o.digests, Unverified: o.unverified,
 		Content: in.content.Hash, Layers: in.content.Layers, OtherIDs: s.notes.otherIDs(in.ID), Incomplete: in.isIncomplete(),
+		Standby: s.notes.hasStandby(func(id string) bool { return id == in.ID }),
 	}
 	if in.Config != nil && in.Config.Labels[api.LabelFiles] != "" {
 		image.Arch = ""
@@ -111,6 +112,7 @@ func (s *Store) Name(ctx context.Context, i runtime.Image, name string) error {
 			notes.setNames(i.ID, names)
 			notes.setUnverified(i.ID, i.Unverified)
 			notes.addName(i.ID, canonicalTag)
+			notes.unmarkStandby(i.ID)
 		})
 	})
 }

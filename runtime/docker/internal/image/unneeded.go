@@ -22,6 +22,8 @@ type note struct {
 	Names    []string  `json:"names"`             // canonical names under which it was pulled
 	Unneeded time.Time `json:"unneeded,omitzero"` // since when no job and no container has needed the image; zero while one does
 	Standby  bool      `json:"standby,omitempty"` // the image was fetched in case of a failover, and no container has used it
+
+	broughtAt time.Time // zero if an earlier run of the agent has brought the image
 }
 
 // inventory is the state of the engine and the cluster that decides which images are removed.
