@@ -27,3 +27,19 @@ func inNetworkOf(pid int, open func() error) error {
 	}()
 	return <-done
 }
+
+// missingCapabilities returns the names of the capabilities that node networks require and this process lacks.
+func missingCapabilities() (names []string) {
+	var sets [2]unix.CapUserData
+	if unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &sets[0]) != nil {
+		return nil // unknown
+	}
+
+	if sets[0].Effective&(1<<unix.CAP_SYS_ADMIN) == 0 {
+		names = append(names, "CAP_SYS_ADMIN")
+	}
+	if sets[0].Effective&(1<<unix.CAP_NET_ADMIN) == 0 {
+		names = append(names, "CAP_NET_ADMIN")
+	}
+	return names
+}

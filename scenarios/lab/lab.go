@@ -29,7 +29,7 @@ type Config struct {
 	FirstPort int           // where the search for free ports begins; 0 is a random port
 	Resources api.Resources // offered by each node; zero is 4 cpus and 4 GiB
 	Sockets   bool          // the APIs listen on Unix sockets instead of ports
-	Network   bool          // each node has its own network namespace ([Lab.Cut]), and a Unix socket; needs Linux and root
+	Network   bool          // each node has its own network namespace ([Lab.Cut]), and a Unix socket; see [ProbeNetwork]
 	Disk      int64         // size in bytes of each node's own disk ([Lab.FillDisk]); 0 is none; needs Linux and root
 	Log       io.Writer     // gets a line for everything that is done to a node; nil discards them
 

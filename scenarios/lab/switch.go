@@ -2,6 +2,7 @@ package lab
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,7 @@ import (
 	"syscall"
 )
 
-// A Switch connects network namespaces. It needs Linux and root, and does not touch this
+// A Switch connects network namespaces. It needs what [ProbeNetwork] checks, and does not touch this
 // machine's own network.
 type Switch struct {
 	ns *namespace
@@ -22,10 +23,13 @@ type Switch struct {
 	delays map[string]*delay // by port
 }
 
+// createSwitch is the shell command that turns a network namespace into a switch.
+const createSwitch = "ip link add switch type bridge && ip link set switch up"
+
 // NewSwitch makes a switch without connections. It lasts until Close or the end of this
 // program.
 func NewSwitch() (*Switch, error) {
-	ns, err := newNamespace("ip link add switch type bridge && ip link set switch up")
+	ns, err := newNamespace(createSwitch)
 	if err != nil {
 		return nil, fmt.Errorf("create a switch: %w", err)
 	}
@@ -86,7 +90,7 @@ func newNamespace(line string) (*namespace, error) {
 	}
 	if _, err := io.ReadFull(out, make([]byte, len("up\n"))); err != nil {
 		stdin.Close()
-		_ = holder.Wait() // its standard error says why
+		err = cmp.Or(holder.Wait(), err) // its standard error says why
 		return nil, fmt.Errorf("%w: %s", err, bytes.TrimSpace(words.Bytes()))
 	}
 	return &namespace{holder, stdin}, nil

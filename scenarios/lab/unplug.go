@@ -2,29 +2,29 @@ package lab
 
 import (
 	"context"
-	"os/exec"
+	"fmt"
 	"syscall"
 
 	"golang.org/x/sync/errgroup"
 )
 
-// FreezeWarning tells users what they measure in a lab that cannot drop packets.
-const FreezeWarning = "unplug fell back to freeze, because dropping packets needs Linux, root and iptables. The kernel still answers " +
-	"for a frozen node, so this measures only the gossip timeout."
+// FreezeWarning tells users why their lab cannot drop packets, and what they measure instead.
+func FreezeWarning(why error) string {
+	return fmt.Sprintf("unplug fell back to freeze, because %v. The kernel still answers for a frozen node, "+
+		"so this measures only the gossip timeout.", why)
+}
 
 // dropAll is the firewall of an unplugged node. ARP still works: without it, the kernels of the other nodes would report the host as
 // unreachable, which a dead machine behind a router does not cause.
 const dropAll = "-A INPUT ! -i lo -j DROP\n-A OUTPUT ! -o lo -j DROP\n"
 
 // CanUnplug reports whether [Lab.UnplugHosts] can drop packets. If not, it freezes the nodes instead.
-func (l *Lab) CanUnplug() bool {
-	_, err := exec.LookPath("iptables-restore")
-	return l.cfg.Network && err == nil
-}
+func (l *Lab) CanUnplug() bool { return l.cfg.Network && ProbeFirewall() == nil }
 
 // UnplugHosts cuts the power of nodes: their agents and tasks die, and no IP packet enters or leaves until [Lab.Restart]. It calls
 // began at the moment of the fault, so that the caller can start a clock.
 func (l *Lab) UnplugHosts(ctx context.Context, began func(), nodes ...*Node) error {
+	canUnplug := l.CanUnplug() // its first call takes time, which the caller's clock must not include
 	began()
 
 	// Loading firewalls takes time, in which one victim could react to the loss of another.
@@ -37,7 +37,7 @@ func (l *Lab) UnplugHosts(ctx context.Context, began func(), nodes ...*Node) err
 	}
 
 	stop := func(n *Node) error { return n.signalTasks(ctx, syscall.SIGSTOP) }
-	if l.CanUnplug() {
+	if canUnplug {
 		// The firewall comes before the kill, or the kernel would close the agent's connections and so announce its death.
 		if err := l.reloadFirewalls(ctx); err != nil {
 			return err

@@ -17,6 +17,8 @@ import (
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/composecmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/labcmd"
 )
 
 // A Call is a command line, with what a process would give it.
@@ -79,7 +81,12 @@ func Execute(ctx context.Context, env *console.Env, args []string) int {
 	root := newRoot(env)
 	root.SetArgs(composecmd.SpellOut(root, joinFlagValues(append([]string{}, args...)))) // nil would mean os.Args
 	cmd, err := root.ExecuteContextC(ctx)
-	return report(ctx, env, cmd, err)
+
+	code := report(ctx, env, cmd, err)
+	if code != exit.Done {
+		labcmd.WarnAfterFailure(env, cmd)
+	}
+	return code
 }
 
 // joinFlagValues returns args with "--api ADDRESS" and the like joined into "--api=ADDRESS", if the command is orch token rotate.

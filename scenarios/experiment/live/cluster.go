@@ -13,7 +13,7 @@ import (
 // labConfig returns the configuration of the lab for one run of a case.
 func labConfig(cfg Config, c experiment.Case) lab.Config {
 	setup := lab.Config{
-		Binary: cfg.Binary, Driver: cfg.Driver, Network: cfg.Network, Uplinks: true, Profile: c.Profile, Log: cfg.Log,
+		Binary: cfg.Binary, Dir: cfg.Dir, Driver: cfg.Driver, Network: cfg.Network, Uplinks: true, Profile: c.Profile, Log: cfg.Log,
 		VolumePrefix: fmt.Sprintf("lab-%08x-", rand.Uint32()), // not from the seed, which experiments share
 	}
 	if c.NAT {

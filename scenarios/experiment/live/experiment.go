@@ -5,9 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"os/exec"
-	"runtime"
 	"slices"
 	"time"
 
@@ -60,7 +57,15 @@ func Lacks(f experiment.File) error {
 	if what == "" {
 		return nil
 	}
-	return lacksNetwork(what)
+
+	missing := lab.ProbeFirewall()
+	switch {
+	case missing == nil:
+		return nil
+	case errors.Is(missing, lab.ErrRoot):
+		return fmt.Errorf("%s requires %w, to give each node its own network: use sudo", what, missing)
+	}
+	return fmt.Errorf("%s requires %w, to give each node its own network", what, missing)
 }
 
 // UsesNetwork reports whether the nodes of an experiment get network namespaces: because it needs them, or because it is more realistic
@@ -73,22 +78,16 @@ func UsesNetwork(ctx context.Context, f experiment.File) bool {
 	// A whole job can have ports or domains, for which the nodes would otherwise compete.
 	hasSpec := slices.ContainsFunc(f.Steps, func(s experiment.Step) bool { return s.Spec != nil })
 	wanted := hasSpec || f.Has("unplug")
-	if !wanted || lacksNetwork("") != nil {
-		return false
-	}
-	return f.Driver() != "docker" || lab.CheckLocalEngine(ctx) == nil
+	return wanted && WhyNoNetwork(ctx, f) == nil
 }
 
-// lacksNetwork returns an error, with what as its subject, if this machine cannot give nodes network namespaces.
-func lacksNetwork(what string) error {
-	if runtime.GOOS != "linux" || os.Geteuid() != 0 {
-		return fmt.Errorf("%s requires Linux and root, to give each node its own network: use sudo", what)
+// WhyNoNetwork returns why this machine cannot give the nodes of an experiment networks that drop packets, or nil if it can.
+func WhyNoNetwork(ctx context.Context, f experiment.File) error {
+	if missing := lab.ProbeFirewall(); missing != nil {
+		return fmt.Errorf("dropping packets requires %w", missing)
 	}
-	for program, pkg := range map[string]string{"ip": "iproute2",
-		"iptables-restore": "iptables", "unshare": "util-linux", "nsenter": "util-linux"} {
-		if _, err := exec.LookPath(program); err != nil {
-			return fmt.Errorf("%s requires %s: install the package %s", what, program, pkg)
-		}
+	if f.Driver() == "docker" {
+		return lab.CheckLocalEngine(ctx)
 	}
 	return nil
 }

@@ -28,7 +28,8 @@ const checkLimit = 30 * time.Second
 type Config struct {
 	Binary  string    // the orch to start as nodes
 	Driver  string    // for the jobs: "process" or "docker"
-	Network bool      // the nodes have networks of their own, which needs Linux and root
+	Network bool      // the nodes have networks of their own; see [lab.ProbeFirewall]
+	Dir     string    // for the files of the nodes, which each run removes; "" is a new temporary directory
 	Log     io.Writer // gets what is done to the nodes; nil discards it
 
 	// Measures are the measures of the experiment. Bids are counted only if it names them, and duplicates from the first step on.

@@ -48,22 +48,24 @@ type Node struct {
 	Address string `json:"address"`         // its IP address, and that of its router if it is behind NAT
 }
 
-// A response is the lab daemon's reply to a request: the state of all nodes, and the error if the request failed.
-type response struct {
-	Nodes []Node `json:"nodes"`
-	Error string `json:"error,omitempty"`
+// A Response is the lab daemon's reply to a request: the state of all nodes, and the error if the request failed.
+type Response struct {
+	Nodes   []Node `json:"nodes"`
+	Error   string `json:"error,omitempty"`
+	Warning string `json:"warning,omitempty"` // says that the lab did something else instead, and why
 }
 
 // A server is the state of the lab daemon, which owns one lab.
 type server struct {
-	cfg       Config
-	lab       *lab.Lab
-	noNetwork error                   // why the nodes have no network namespaces to cut or slow; nil if they have
-	proxies   map[string]net.Listener // by node name: the loopback port that leads to its API socket
-	end       context.CancelFunc
-	mu        sync.Mutex // held while a request is executed; guards frozen and faults
-	frozen    map[string]bool
-	faults    map[string]string // by node name: the cuts and delays of its link, in words
+	cfg        Config
+	lab        *lab.Lab
+	noNetwork  error                   // why the nodes have no network namespaces to cut or slow; nil if they have
+	noFirewall error                   // why the lab cannot drop packets; nil if it can
+	proxies    map[string]net.Listener // by node name: the loopback port that leads to its API socket
+	end        context.CancelFunc
+	mu         sync.Mutex // held while a request is executed; guards frozen and faults
+	frozen     map[string]bool
+	faults     map[string]string // by node name: the cuts and delays of its link, in words
 }
 
 // socket is the name of the daemon's Unix socket in [Config.Dir].
@@ -98,7 +100,7 @@ func Serve(ctx context.Context, cfg Config) error {
 	return errors.Join(s.lab.Close(), os.RemoveAll(cfg.Dir))
 }
 
-// open creates the lab, with a network namespace for each node if that is possible. Otherwise it records why not in s.noNetwork.
+// open creates the lab, with a network namespace for each node if that is possible. It records why anything is not possible.
 func (s *server) open(ctx context.Context) (err error) {
 	cfg := lab.Config{
 		Binary: s.cfg.Binary, Dir: filepath.Join(s.cfg.Dir, "nodes"), Driver: s.cfg.Driver, Profile: s.cfg.Profile,
@@ -115,9 +117,11 @@ func (s *server) open(ctx context.Context) (err error) {
 		cfg.Places = s.cfg.Places
 	case badEngine != nil:
 		s.noNetwork = fmt.Errorf("the nodes share the network of this machine: %w", badEngine)
-	case os.Geteuid() != 0:
-		s.noNetwork = errors.New("separate node networks require root: remove this lab, then run: sudo orch lab up")
+	case lab.ProbeNetwork() != nil:
+		s.noNetwork = requires("giving each node its own network", lab.ProbeNetwork())
+		s.noFirewall = requires("dropping packets", lab.ProbeFirewall())
 	default:
+		s.noFirewall = requires("dropping packets", lab.ProbeFirewall())
 		cfg.Network = true
 		s.lab, err = lab.NewLab(cfg)
 		if err == nil {
@@ -126,8 +130,21 @@ func (s *server) open(ctx context.Context) (err error) {
 		s.noNetwork = fmt.Errorf("the nodes do not have separate networks: %w", err)
 		cfg.Network = false
 	}
+
+	s.noFirewall = cmp.Or(s.noFirewall, s.noNetwork)
 	s.lab, err = lab.NewLab(cfg)
 	return err
+}
+
+// requires returns an error that says that what requires the thing that a probe has found missing, or nil if nothing is missing.
+func requires(what string, missing error) error {
+	switch {
+	case missing == nil:
+		return nil
+	case errors.Is(missing, lab.ErrRoot):
+		return fmt.Errorf("%s requires %w (remove this lab, then run: sudo orch lab up)", what, missing)
+	}
+	return fmt.Errorf("%s requires %w", what, missing)
 }
 
 func (s *server) serve(ctx context.Context, c net.Conn) {
@@ -137,15 +154,17 @@ func (s *server) serve(ctx context.Context, c net.Conn) {
 		return
 	}
 	if o.Do == "down" { // without the mutex, so that it cancels a slow request instead of waiting for it
-		_ = json.NewEncoder(c).Encode(response{Nodes: []Node{}}) // if the client has gone, nobody needs it
+		_ = json.NewEncoder(c).Encode(Response{Nodes: []Node{}}) // if the client has gone, nobody needs it
 		s.end()
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	a := response{}
+	a := Response{}
 	if err := s.do(ctx, o); err != nil {
 		a.Error = err.Error()
+	} else if o.Do == "unplug" && s.noFirewall != nil {
+		a.Warning = lab.FreezeWarning(s.noFirewall)
 	}
 	a.Nodes = s.nodes()
 	_ = json.NewEncoder(c).Encode(a) // if the client has gone, nobody needs it
@@ -260,8 +279,8 @@ func (s *server) named(names []string) ([]*lab.Node, error) {
 }
 
 func (s *server) cut(ctx context.Context, from []*lab.Node, o Request) error {
-	if s.noNetwork != nil {
-		return s.noNetwork
+	if s.noFirewall != nil {
+		return s.noFirewall
 	}
 	to, err := s.named(o.Others)
 	if err != nil {
@@ -370,30 +389,30 @@ func (s *server) state(n *lab.Node) string {
 // ErrNoLab means that no lab is up.
 var ErrNoLab = errors.New("no lab is running")
 
-// Call sends a request to the lab daemon in dir and waits until it is executed. It returns the state of the nodes afterwards, also if
+// Call sends a request to the lab daemon in dir and waits until it is executed. It returns the response, also if
 // the request failed, and [ErrNoLab] if no daemon is there.
-func Call(ctx context.Context, dir string, o Request) ([]Node, error) {
+func Call(ctx context.Context, dir string, o Request) (Response, error) {
 	var d net.Dialer
 	c, err := d.DialContext(ctx, "unix", filepath.Join(dir, socket))
 	if err != nil {
-		return nil, cmp.Or(ctx.Err(), ErrNoLab)
+		return Response{}, cmp.Or(ctx.Err(), ErrNoLab)
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.Close() })()
-	var a response
+	var a Response
 	if err = json.NewEncoder(c).Encode(o); err == nil {
 		err = json.NewDecoder(c).Decode(&a)
 	}
 	switch {
 	case ctx.Err() != nil:
-		return nil, ctx.Err()
+		return Response{}, ctx.Err()
 	// A daemon that is ending had the socket, and never read the request.
 	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		return nil, ErrNoLab
+		return Response{}, ErrNoLab
 	case err != nil:
-		return nil, fmt.Errorf("the lab has stopped: %w", err)
+		return Response{}, fmt.Errorf("the lab has stopped: %w", err)
 	case a.Error != "":
-		return a.Nodes, errors.New(a.Error)
+		return a, errors.New(a.Error)
 	}
-	return a.Nodes, nil
+	return a, nil
 }

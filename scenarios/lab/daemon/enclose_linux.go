@@ -9,16 +9,19 @@ import (
 	"syscall"
 )
 
-// Command returns a command that runs this program again with args, for a lab with that driver. Root gets a new PID namespace, except
-// with Docker, where agents must see the processes of containers. If bound is set, the command exits when this process does, however
-// that happens. Otherwise it gets a session of its own and keeps running.
+// namespaces are those that enclose a lab.
+const namespaces = syscall.CLONE_NEWPID | syscall.CLONE_NEWNS
+
+// Command returns a command that runs this program again with args, for a lab with that driver. It gets a new PID namespace if the
+// system allows that, except with Docker, where agents must see the processes of containers. If bound is set, the command exits when this
+// process does, however that happens. Otherwise it gets a session of its own and keeps running.
 func Command(driver string, bound bool, args ...string) (*exec.Cmd, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
 
-	enclosed := os.Geteuid() == 0 && driver != "docker"
+	enclosed := driver != "docker" && canEnclose(self)
 	attr := &syscall.SysProcAttr{Setsid: !bound}
 	switch {
 	case bound && enclosed:
@@ -28,12 +31,19 @@ func Command(driver string, bound bool, args ...string) (*exec.Cmd, error) {
 	}
 
 	if enclosed {
-		attr.Cloneflags = syscall.CLONE_NEWPID | syscall.CLONE_NEWNS
+		attr.Cloneflags = namespaces
 		args = append([]string{InitCommand, self}, args...)
 	}
 	cmd := exec.Command(self, args...)
 	cmd.SysProcAttr = attr
 	return cmd, nil
+}
+
+// canEnclose reports whether [Init] works in new namespaces. Creating them is not enough: a security profile may still forbid the mounts.
+func canEnclose(self string) bool {
+	probe := exec.Command(self, InitCommand, "/bin/sh", "-c", ":")
+	probe.SysProcAttr = &syscall.SysProcAttr{Cloneflags: namespaces}
+	return probe.Run() == nil
 }
 
 // Init does the work of PID 1 in a new PID namespace. It mounts /proc, runs a program, passes SIGTERM on to it, and reaps orphaned

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
-	"slices"
 	"strings"
 	"time"
 
@@ -36,7 +34,7 @@ func NewLabCommand(env *console.Env) *cobra.Command {
 		Short: "Run a local test cluster and inject failures",
 		Long: `Run a cluster of real nodes on this host and inject failures by hand. Use it to learn or teach
 how orch recovers, or to see what your job does when a node fails.`,
-		Example: `  eval "$(sudo orch lab up -n 5)"                            # other commands now use this cluster
+		Example: `  eval "$(sudo orch lab up -n 5 || echo false)"              # other commands now use this cluster
   orch run --name web --replicas 9 --driver process sleep 1d
   sudo orch lab unplug n3                                    # and see orch ps -w
   sudo orch lab cut n1,n2/n3,n4,n5
@@ -61,32 +59,43 @@ func labDir() (string, error) {
 
 // sendAndPrint sends a request to the lab daemon, and prints the state of the lab's nodes afterwards as a table.
 func sendAndPrint(env *console.Env, cmd *cobra.Command, o daemon.Request) error {
-	nodes, err := callDaemon(cmd.Context(), o)
+	response, err := callDaemon(cmd.Context(), o)
 	if err != nil {
 		return err
 	}
 
-	frozen := func(n daemon.Node) bool { return n.State == "frozen" && slices.Contains(o.Nodes, n.Name) }
-	if o.Do == "unplug" && slices.ContainsFunc(nodes, frozen) {
-		env.Report().Warnf("%s", lab.FreezeWarning)
+	if response.Warning != "" {
+		env.Report().Warnf("%s", response.Warning)
 	}
-	return labPrinter.PrintAll(env.Stdout, output.Options{Format: "table"}, nodes)
+	return labPrinter.PrintAll(env.Stdout, output.Options{Format: "table"}, response.Nodes)
 }
 
-// callDaemon sends a request to this user's lab daemon and returns the state of the nodes. If no lab is up, it returns a usage
-// error.
-func callDaemon(ctx context.Context, o daemon.Request) ([]daemon.Node, error) {
+// callDaemon sends a request to this user's lab daemon and returns its response. If no lab is up, it returns a usage error.
+func callDaemon(ctx context.Context, o daemon.Request) (daemon.Response, error) {
 	dir, err := labDir()
 	if err != nil {
-		return nil, err
+		return daemon.Response{}, err
 	}
-	nodes, err := daemon.Call(ctx, dir, o)
+	response, err := daemon.Call(ctx, dir, o)
 	if errors.Is(err, daemon.ErrNoLab) {
-		return nil, &exit.UsageError{Text: err.Error(),
+		return response, &exit.UsageError{Text: err.Error(),
 			Hint: "to start a lab, run: orch lab up; root has a separate lab, see: sudo orch lab ls"}
 	}
-	return nodes, err
+	return response, err
 }
+
+// WarnAfterFailure prints a warning if cmd, which has failed, is orch lab up and its output is captured. The shell's eval succeeds when
+// there is no output, so the user's next commands would change their real cluster.
+func WarnAfterFailure(env *console.Env, cmd *cobra.Command) {
+	if cmd.Annotations[forEval] == "" || env.IsTerminal(env.Stdout) {
+		return
+	}
+	env.Report().Warnf("this shell was not switched to a lab. Its orch commands still go to the same cluster as before, " +
+		"which may be your real one")
+}
+
+// forEval is the annotation of orch lab up, whose output the shell evaluates.
+const forEval = "orch_for_eval"
 
 func newLabUpCommand(env *console.Env) *cobra.Command {
 	count := 3
@@ -99,16 +108,21 @@ func newLabUpCommand(env *console.Env) *cobra.Command {
 		Long: `Start a cluster of real nodes on this host, and print the ORCH_API setting that points other
 commands to it. Tasks run as processes, or as containers with --driver docker.
 
+If the lab does not start, your shell keeps using its previous cluster. In the examples,
+"|| echo false" then makes eval fail, so that a script with set -e stops.
+
 When run as root, each node has its own network, which you can unplug, partition or slow down.
-Processes run in their node's network. With Docker, each node serves its ingress ports and
-domains at the address shown by orch lab ls.
+In a container, this requires CAP_SYS_ADMIN and CAP_NET_ADMIN. Processes run in their node's
+network. With Docker, each node serves its ingress ports and domains at the address shown by
+orch lab ls.
 
 With --nat, two nodes are public servers (one if there are fewer than four nodes). The other
 nodes are in two private networks behind NAT, connected through a relay. This requires root and
 the process driver.`,
-		Example: `  eval "$(sudo orch lab up -n 5)"
-  eval "$(sudo orch lab up --nat)"     # two servers, and three nodes behind NAT`,
-		Args: cli.NoArguments,
+		Example: `  eval "$(sudo orch lab up -n 5 || echo false)"
+  eval "$(sudo orch lab up --nat || echo false)"     # two servers, and three nodes behind NAT`,
+		Annotations: map[string]string{forEval: "true"},
+		Args:        cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if nat && !cmd.Flags().Changed("nodes") {
 				count = natNodes
@@ -136,12 +150,13 @@ the process driver.`,
 			if err := startDaemon(cmd.Context(), dir, driver, keep); err != nil {
 				return err
 			}
-			nodes, err := daemon.Call(cmd.Context(), dir, daemon.Request{Do: "add", Count: count})
+			added, err := daemon.Call(cmd.Context(), dir, daemon.Request{Do: "add", Count: count})
 			if err != nil {
 				// An error of this cleanup matters less than why the lab did not come up.
 				_, _ = daemon.Call(context.WithoutCancel(cmd.Context()), dir, daemon.Request{Do: "down"})
 				return fmt.Errorf("the lab failed to start: %w", err)
 			}
+			nodes := added.Nodes
 			apis := output.Texts(nodes, func(n daemon.Node) string { return n.API })
 			env.Report().Notef("Started a %d-node cluster. To remove it: orch lab down", len(nodes))
 			if profile == "fast" {
@@ -169,10 +184,10 @@ func checkNAT(driver string) error {
 	switch {
 	case driver == "docker":
 		return exit.Usagef("--nat cannot be used with --driver docker: containers use the host's network")
-	case runtime.GOOS != "linux":
-		return exit.Usagef("--nat requires Linux network namespaces")
-	case os.Geteuid() != 0:
+	case errors.Is(lab.ProbeFirewall(), lab.ErrRoot):
 		return &exit.UsageError{Text: "--nat needs root", Hint: "sudo orch lab up --nat"}
+	case lab.ProbeFirewall() != nil:
+		return exit.Usagef("--nat requires %v", lab.ProbeFirewall())
 	}
 	return nil
 }
@@ -312,11 +327,11 @@ func newLabListCommand(env *console.Env) *cobra.Command {
 		Example: "  orch lab ls -o json",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			nodes, err := callDaemon(cmd.Context(), daemon.Request{Do: "list"})
+			response, err := callDaemon(cmd.Context(), daemon.Request{Do: "list"})
 			if err != nil {
 				return err
 			}
-			return labPrinter.PrintAll(env.Stdout, f.Options, nodes)
+			return labPrinter.PrintAll(env.Stdout, f.Options, response.Nodes)
 		},
 	}
 	return cli.WithFormat[daemon.Node](env, cmd, f, "table")
@@ -341,8 +356,9 @@ func newLabUnplugCommand(env *console.Env) *cobra.Command {
 dropped. Other nodes notice only after a timeout. For realistic timeouts, use orch lab up
 --profile lan.
 
-Without Linux and root, the nodes are frozen instead. The kernel still responds for a frozen
-node, so the failure is detected only by the gossip timeout.`
+If the lab cannot drop packets, as without Linux and root, the nodes are frozen instead, and a
+warning names what is missing. The kernel still responds for a frozen node, so the failure is
+detected only by the gossip timeout.`
 	return cmd
 }
 

@@ -41,7 +41,7 @@ type scenarioRun struct {
 	seed    uint64
 	verbose bool
 
-	enclosed bool // this process was started by enclose
+	enclosed string // if enclose started this process: the directory that it made for the lab
 }
 
 func newScenarioRunCommand(env *console.Env, version api.Version) *cobra.Command {
@@ -68,18 +68,29 @@ The exit code is 6 if an expectation is not met.`,
 	f.StringVar(&s.dir, "dir", "", "write the results to this new `FOLDER` (default: the scenario's name and a timestamp)")
 	f.Uint64Var(&s.seed, "seed", 1, "seed `NUMBER` for arrivals, and for random node selectors such as \"any two\"")
 	f.BoolVarP(&s.verbose, "verbose", "v", false, "print each action on a node")
-	f.BoolVar(&s.enclosed, "enclosed", false, "")
+	f.StringVar(&s.enclosed, "enclosed", "", "")
 	_ = f.MarkHidden("enclosed") // the flag exists
 	return cli.WithFormat[results.Figure](env, cmd, &s.format, "table")
 }
 
-// enclose runs the same command line again as a [daemon.Command], so that no node is left behind if this process is killed. It
+// enclose runs the same command line again as a [daemon.Command], so that no node is left behind if either process is killed. It
 // returns the exit code of that run as an error.
-func (s *scenarioRun) enclose(ctx context.Context, driver string) error {
-	cmd, err := daemon.Command(driver, true, append(os.Args[1:], "--enclosed")...)
+func (s *scenarioRun) enclose(ctx context.Context, driver string) (err error) {
+	dir, err := os.MkdirTemp("", "orch-")
+	if err != nil {
+		return fmt.Errorf("cannot start the experiment: %w", err)
+	}
+	defer func() {
+		if left := removeLab(context.WithoutCancel(ctx), dir); left != nil {
+			err = errors.Join(err, left)
+		}
+	}()
+
+	cmd, err := daemon.Command(driver, true, append(os.Args[1:], "--enclosed="+dir)...)
 	if err != nil {
 		return err
 	}
+	cmd.Stdin = s.env.Stdin // the scenario's file may be /dev/stdin
 	cmd.Stdout, cmd.Stderr = s.env.Stdout, s.env.Stderr
 	cmd.SysProcAttr.Setpgid = true // Ctrl-C reaches only this process, which passes it on
 	runtime.LockOSThread()         // the command ends with the thread that starts it
@@ -101,10 +112,18 @@ func (s *scenarioRun) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	if !s.enclosed && runtime.GOOS == "linux" && os.Geteuid() == 0 {
+
+	info, err := os.Stat(args[0])
+	isPipe := err == nil && !info.Mode().IsRegular() && !info.IsDir() // a second process could not read the scenario again
+	if s.enclosed == "" && runtime.GOOS == "linux" && !isPipe {
 		return s.enclose(cmd.Context(), r.File.Driver())
 	}
-	if s.enclosed {
+
+	var cfg live.Config
+	if s.enclosed != "" {
+		cfg.Dir = filepath.Join(s.enclosed, "nodes")
+		defer os.Remove(s.enclosed) // the parent may have been killed
+
 		// The kernel sends SIGTERM once for each thread of a dying parent, and a second signal would abort the cleanup.
 		defer s.env.Notify(make(chan os.Signal, 1), syscall.SIGTERM)()
 	}
@@ -112,18 +131,17 @@ func (s *scenarioRun) run(cmd *cobra.Command, args []string) error {
 	if err := r.Create(s.dir); err != nil {
 		return fmt.Errorf("cannot create the results directory: %w", err)
 	}
-	binary, err := os.Executable()
+	cfg.Binary, err = os.Executable()
 	if err != nil {
 		return fmt.Errorf("cannot locate the orch binary: %w", err)
 	}
-	cfg := live.Config{Binary: binary}
 	if s.verbose {
 		cfg.Log = s.env.Stderr
 	}
 	s.env.Report().Notef("%s", r.File.Question)
 	s.env.Report().Notef("%s; writing results to %s", output.Count(r.Planned, "run"), s.dir)
 	if r.File.Has("unplug") && !live.UsesNetwork(cmd.Context(), r.File) {
-		s.env.Report().Warnf("%s", lab.FreezeWarning)
+		s.env.Report().Warnf("%s", lab.FreezeWarning(live.WhyNoNetwork(cmd.Context(), r.File)))
 	}
 	err = live.Experiment(cmd.Context(), cfg, r, s.dir, func(run results.Run) { s.tell(r, run) })
 	var step *live.StepError
