@@ -15,7 +15,7 @@ func Overwrite(path string, content []byte) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(Save(path, content), old.wipe())
+	return errors.Join(Save(path, content), old.wipe(0))
 }
 
 // Wipe removes the file at path, or the directory with all that is in it, and writes zeros over the content of the files on the disk. It
@@ -29,7 +29,7 @@ func Wipe(path string) error {
 		if err != nil {
 			return err
 		}
-		return errors.Join(os.Remove(path), old.wipe())
+		return old.remove()
 	})
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
@@ -63,8 +63,30 @@ func openRegular(path string) (content, error) {
 	return content{f}, err
 }
 
-// wipe writes zeros over the content and closes the file, unless it still has a name: a backup may share it.
-func (c content) wipe() error {
+// fuseMagic is the type that statfs reports for FUSE file systems on Linux.
+const fuseMagic = 0x65735546
+
+// remove removes the file and wipes it.
+func (c content) remove() error {
+	if c.File == nil {
+		return nil
+	}
+
+	// A FUSE file system such as fuse-overlayfs keeps a removed file under a hidden name until it is closed. That name is no backup.
+	var disk syscall.Statfs_t
+	var file syscall.Stat_t
+	isFUSE := syscall.Fstatfs(int(c.Fd()), &disk) == nil && disk.Type == fuseMagic
+	hasOneName := syscall.Fstat(int(c.Fd()), &file) == nil && file.Nlink == 1
+
+	err := os.Remove(c.Name())
+	if err == nil && isFUSE && hasOneName {
+		return c.wipe(1)
+	}
+	return errors.Join(err, c.wipe(0))
+}
+
+// wipe writes zeros over the content and closes the file, unless it has more names than the hidden ones: a backup may share it.
+func (c content) wipe(hiddenNames int) error {
 	if c.File == nil {
 		return nil
 	}
@@ -72,7 +94,7 @@ func (c content) wipe() error {
 	if err != nil {
 		return errors.Join(err, c.Close())
 	}
-	if links, ok := info.Sys().(*syscall.Stat_t); !ok || links.Nlink > 0 {
+	if links, ok := info.Sys().(*syscall.Stat_t); !ok || int(links.Nlink) > hiddenNames {
 		return c.Close()
 	}
 	_, err = io.CopyN(c, zeros{}, info.Size())

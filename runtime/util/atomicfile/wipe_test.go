@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api/testkit"
@@ -26,7 +27,26 @@ func onDisk(t *testing.T, path, content string) func() string {
 	}
 }
 
+// needWiping skips the test on a file system such as NFS, where a removed file that is still open looks as if it had a backup.
+func needWiping(t *testing.T) {
+	t.Helper()
+	f, err := os.Create(filepath.Join(t.TempDir(), "probe"))
+	testkit.Must(t, err)
+	defer f.Close()
+	testkit.Must(t, os.Remove(f.Name()))
+
+	var disk syscall.Statfs_t
+	var file syscall.Stat_t
+	testkit.Must(t, syscall.Fstatfs(int(f.Fd()), &disk))
+	testkit.Must(t, syscall.Fstat(int(f.Fd()), &file))
+	const fuse = 0x65735546
+	if file.Nlink > 0 && disk.Type != fuse {
+		t.Skip("needs a file system on which a removed file has no links")
+	}
+}
+
 func TestOverwrite(t *testing.T) {
+	needWiping(t)
 	path := filepath.Join(t.TempDir(), "job")
 	old := onDisk(t, path, "hunter2, in a file that is longer than the next")
 	for _, content := range []string{"new", "newer"} {
@@ -45,6 +65,7 @@ func TestOverwrite(t *testing.T) {
 
 // TestWipe has two files, and one more name for one of them, as backups make it.
 func TestWipe(t *testing.T) {
+	needWiping(t)
 	dir := t.TempDir()
 	path, backup := filepath.Join(dir, "jobs"), filepath.Join(dir, "backup")
 	testkit.Must(t, os.Mkdir(path, 0o700))
@@ -62,6 +83,7 @@ func TestWipe(t *testing.T) {
 }
 
 func TestWipeTemporary(t *testing.T) {
+	needWiping(t)
 	dir := t.TempDir()
 	left := onDisk(t, filepath.Join(dir, ".new-123"), "hunter2")
 	onDisk(t, filepath.Join(dir, "jobs"), "{}")

@@ -67,3 +67,6 @@ func (t *Target) State() (State, error) {
 	state, err := t.SparseState()
 	return state.Dense(), err
 }
+
+// CopyNonZero is how [CopySparse] copies on a file system that does not report holes.
+var CopyNonZero = copyNonZero

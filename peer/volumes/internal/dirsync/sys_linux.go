@@ -165,6 +165,9 @@ func CopySparse(dst, src *os.File) error {
 	if err := dst.Truncate(info.Size()); err != nil {
 		return err
 	}
+	if mayHideHoles(src, info) {
+		return copyNonZero(dst, src)
+	}
 
 	var offset int64
 	for offset < info.Size() {
@@ -184,6 +187,42 @@ func CopySparse(dst, src *os.File) error {
 			return err
 		}
 		offset = dataEnd
+	}
+	return nil
+}
+
+// mayHideHoles reports whether a file has holes, and is on a file system that may report them as data, as fuse-overlayfs and NFS 3 do.
+// The file's size alone would also match compressed files, for which a reflink is better than reading.
+func mayHideHoles(f *os.File, info fs.FileInfo) bool {
+	stat, ok := info.Sys().(*syscall.Stat_t)
+	if !ok || stat.Blocks*512 >= info.Size() {
+		return false
+	}
+
+	var disk unix.Statfs_t
+	if unix.Fstatfs(int(f.Fd()), &disk) != nil {
+		return false
+	}
+	return disk.Type == unix.FUSE_SUPER_MAGIC || disk.Type == unix.NFS_SUPER_MAGIC
+}
+
+// copyNonZero copies the blocks of src that have more than zeros to the same position in dst.
+func copyNonZero(dst, src *os.File) error {
+	buf, zeros := make([]byte, blockSize), make([]byte, blockSize)
+	for offset := nextData(src, 0); offset != math.MaxInt64; offset = nextData(src, offset+blockSize) {
+		n, readErr := src.ReadAt(buf, offset)
+		if !bytes.Equal(buf[:n], zeros[:n]) {
+			if _, err := dst.WriteAt(buf[:n], offset); err != nil {
+				return err
+			}
+		}
+
+		if errors.Is(readErr, io.EOF) {
+			break
+		}
+		if readErr != nil {
+			return readErr
+		}
 	}
 	return nil
 }
