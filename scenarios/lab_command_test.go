@@ -20,9 +20,7 @@ import (
 // of the lab may outlive that.
 func TestLabCommand(t *testing.T) {
 	parallel(t)
-	if os.Geteuid() != 0 {
-		t.Skip("starts real nodes in networks of their own, which needs root")
-	}
+	needNetwork(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	binary, err := orchBinary()

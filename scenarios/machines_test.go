@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,21 +53,11 @@ func newNetwork(t testing.TB) *network {
 // the variable CI is true, the test fails instead.
 func needNetwork(t testing.TB) {
 	t.Helper()
-	why := ""
-	if runtime.GOOS != "linux" || os.Geteuid() != 0 {
-		why = "it takes root on linux"
+	missing := lab.ProbeFirewall()
+	if missing != nil && os.Getenv("CI") == "true" {
+		t.Fatalf("CI must have a network between machines, which requires %v", missing)
 	}
-	for _, program := range []string{"ip", "iptables-restore", "unshare", "nsenter"} {
-		if _, err := exec.LookPath(program); err != nil && why == "" {
-			why = err.Error()
-		}
-	}
-	switch {
-	case why != "" && os.Getenv("CI") == "true":
-		t.Fatalf("no network between machines, and CI must have one: %s", why)
-	case why != "":
-		t.Skipf("no network between machines: %s", why)
-	}
+	testkit.Need(t, "a network between machines", missing)
 }
 
 // machine makes a machine and connects it to the network. The interface eth0 has the first address

@@ -1,7 +1,6 @@
 package scenarios_test
 
 import (
-	"os"
 	"testing"
 	"time"
 
@@ -11,9 +10,7 @@ import (
 // A slow link delays each round trip by what was asked for, and works afterwards.
 func TestSlow(t *testing.T) {
 	parallel(t)
-	if os.Geteuid() != 0 {
-		t.Skip("starts real nodes in networks of their own, which needs root")
-	}
+	needNetwork(t)
 	ctx, l := startLab(t, 2, lab.Config{Network: true})
 	near, far := l.Nodes()[0], l.Nodes()[1]
 	const by = 300 * time.Millisecond

@@ -38,7 +38,7 @@ func TestSoak(t *testing.T) {
 	}
 	cfg := lab.Config{Resources: api.Resources{CPUs: 2400, Memory: 1536 << 20}}
 	links, disks := true, true
-	if os.Geteuid() != 0 && os.Getenv("CI") != "true" { // the other faults need no root
+	if lab.ProbeFirewall() != nil && os.Getenv("CI") != "true" { // the other faults need no privileges
 		links, disks = false, false
 	} else {
 		needNetwork(t)

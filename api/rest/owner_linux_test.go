@@ -83,18 +83,17 @@ func TestListenerIn(t *testing.T) {
 	}
 }
 
-// openAs calls open, and returns who owns the sockets that it makes: the user uid if the test runs as root.
+// openAs calls open, and returns who owns the sockets that it makes: the user uid if the test may act as another user.
 func openAs(t *testing.T, uid int, open func()) int {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		uid = os.Geteuid()
-	}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	testkit.Must(t, unix.Setfsuid(uid))
 	open()
-	testkit.Must(t, unix.Setfsuid(os.Geteuid()))
-	return uid
+
+	owner, err := unix.SetfsuidRetUid(os.Geteuid()) // the kernel ignores a change that is not allowed, and returns the previous ID
+	testkit.Must(t, err)
+	return owner
 }
 
 // TestOwnerByNetlink finds the owner of real connections, before and after they are accepted.

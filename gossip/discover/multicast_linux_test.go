@@ -28,9 +28,9 @@ func inNetwork(t *testing.T, line string) bool {
 	if os.Getenv(inside) == t.Name() {
 		return true
 	}
-	if _, err := exec.LookPath("ip"); err != nil || os.Geteuid() != 0 {
-		t.Skip("a network namespace takes root and the program ip")
-	}
+	testkit.NeedNetwork(t)
+	testkit.NeedPrograms(t, "ip", "nsenter")
+
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec", line+"\nexec \"$@\"", "sh", os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
 	cmd.Env = append(os.Environ(), inside+"="+t.Name())
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}

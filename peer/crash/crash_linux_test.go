@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/exitae337/orchestergo/api/testkit"
 )
 
@@ -40,7 +42,7 @@ var ends = map[string]func(*Watcher){
 	},
 	"close without write access": func(w *Watcher) {
 		err := errors.Join(os.Chmod(folder, 0o555), os.Chmod(".", 0o755))
-		if os.Getuid() == 0 { // root ignores the mode
+		if unix.Access(folder, unix.W_OK) == nil { // CAP_DAC_OVERRIDE ignores the mode
 			err = errors.Join(err, syscall.Setuid(65534))
 		}
 		if err != nil {

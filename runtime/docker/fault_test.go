@@ -13,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/transport/memnet"
@@ -30,10 +32,10 @@ func TestNoEngine(t *testing.T) {
 		"nobody there": {"unix://" + closed.Addr().String(), "is not running"},
 		"no machine":   {"tcp://127.0.0.1:1", "cannot reach the docker engine at tcp://127.0.0.1:1"},
 	}
-	if os.Getuid() != 0 { // root may do everything
-		l := listenUnix(t)
-		testkit.Must(t, os.Chmod(l.Addr().String(), 0))
-		cases["forbidden"] = struct{ host, words string }{"unix://" + l.Addr().String(), "permission denied"}
+	forbidden := listenUnix(t).Addr().String()
+	testkit.Must(t, os.Chmod(forbidden, 0))
+	if unix.Access(forbidden, unix.W_OK) != nil { // CAP_DAC_OVERRIDE ignores the mode
+		cases["forbidden"] = struct{ host, words string }{"unix://" + forbidden, "permission denied"}
 	}
 	for what, q := range cases {
 		d := newDriver(t, docker.Config{Host: q.host, Cluster: "c", Node: node})

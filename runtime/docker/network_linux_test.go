@@ -41,7 +41,7 @@ func TestNewHostname(t *testing.T) {
 	}()
 	switch err := <-result; {
 	case errors.Is(err, unix.EPERM):
-		t.Skip("only root can rename a machine")
+		testkit.Need(t, "CAP_SYS_ADMIN, to rename a machine", err)
 	case err == nil || errors.Is(err, runtime.ErrNoNetwork):
 		t.Errorf("OpenNetwork: %v, want the error of an engine that makes no network", err)
 	}
@@ -64,7 +64,7 @@ func inNetwork(t *testing.T, pid int, do func() error) {
 		result <- err
 	}()
 	if err := <-result; errors.Is(err, os.ErrPermission) {
-		t.Skip("only root can enter the network of a container")
+		testkit.Need(t, "CAP_SYS_ADMIN, to enter the network of a container", err)
 	} else if err != nil {
 		t.Fatal(err)
 	}

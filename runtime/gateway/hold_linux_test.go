@@ -24,9 +24,8 @@ func inNamespace(t *testing.T) bool {
 	if os.Getenv(inside) == t.Name() {
 		return true
 	}
-	if err := exec.Command("unshare", "--net", "setpriv", "ip", "link").Run(); err != nil {
-		t.Skipf("a network namespace requires root, unshare, setpriv and ip: %v", err)
-	}
+	testkit.NeedNetwork(t)
+	testkit.NeedPrograms(t, "unshare", "setpriv", "ip")
 
 	t.Parallel()
 	const script = `ip link set lo up && exec setpriv --bounding-set=-sys_module,-sys_boot,-sys_time "$@"`

@@ -134,6 +134,7 @@ func TestLimitWithinALine(t *testing.T) {
 // A file keeps its length when its beginning is dropped. That must not slow down its readers, and
 // the file is emptied before it reaches the limit of any file system.
 func TestLogOfATaskThatHasWrittenATerabyte(t *testing.T) {
+	testkit.NeedHoles(t)
 	d, id, dir := exited(t)
 	needHoles(t, d, id, dir)
 	path := filepath.Join(dir, "stdout.log")

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	goruntime "runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -131,12 +132,36 @@ func pidFile(t *testing.T, path string) int {
 // does not.
 func alive(t *testing.T, pid int) bool {
 	t.Helper()
+	if goruntime.GOOS == "linux" { // a container may have no ps
+		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		return err == nil && !strings.Contains(string(status), "State:\tZ")
+	}
+
 	out, err := exec.Command("ps", "-o", "stat=", "-p", strconv.Itoa(pid)).Output()
 	if err != nil && len(out) > 0 {
 		t.Fatalf("ps: %v", err)
 	}
 	state := strings.TrimSpace(string(out))
 	return state != "" && !strings.HasPrefix(state, "Z")
+}
+
+// commandLines returns the arguments of all processes.
+func commandLines(t *testing.T) string {
+	t.Helper()
+	if goruntime.GOOS != "linux" {
+		out, err := exec.Command("ps", "-A", "-o", "args=").Output()
+		testkit.Must(t, err)
+		return string(out)
+	}
+
+	paths, err := filepath.Glob("/proc/[0-9]*/cmdline")
+	testkit.Must(t, err)
+	var all strings.Builder
+	for _, path := range paths {
+		args, _ := os.ReadFile(path) // the process may have ended
+		all.Write(args)
+	}
+	return all.String()
 }
 
 func TestArgumentsAreNotInterpreted(t *testing.T) {
@@ -455,10 +480,8 @@ func TestAgentDiesWhileStarting(t *testing.T) {
 					running++
 				}
 			}
-			out, err := exec.Command("ps", "-A", "-o", "args=").Output()
-			testkit.Must(t, err)
 			outcomes[running]++
-			return strings.Count(string(out), filepath.Join(dir, "web.17.3.2")) == running
+			return strings.Count(commandLines(t), filepath.Join(dir, "web.17.3.2")) == running
 		})
 	}
 	t.Logf("looks that found none running: %d, one: %d", outcomes[0], outcomes[1])

@@ -93,9 +93,7 @@ func TestForgedVariables(t *testing.T) {
 			forged := exec.Command("sleep", "300")
 			forged.Env = c.env
 			if c.user != os.Geteuid() {
-				if os.Geteuid() != 0 {
-					t.Skip("only root starts processes of other users")
-				}
+				testkit.NeedOtherUsers(t)
 				forged.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(c.user), Gid: nobody}}
 			}
 			testkit.Must(t, forged.Start())

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -34,13 +33,13 @@ func forwardSocket(t *testing.T, n *lab.Node) string {
 	return server.URL + "/"
 }
 
-// TestPowerLoss watches a repair. Without root, the node is frozen instead of unplugged.
+// TestPowerLoss watches a repair. If the lab cannot drop packets, the node is frozen instead of unplugged.
 func TestPowerLoss(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	browser := openBrowser(ctx, t)
-	cluster := startLab(ctx, t, 3, lab.Config{Profile: "lan", Sockets: true, Network: os.Geteuid() == 0})
+	cluster := startLab(ctx, t, 3, lab.Config{Profile: "lan", Sockets: true, Network: lab.ProbeNetwork() == nil})
 	server, victim := cluster.Nodes()[0], cluster.Nodes()[2]
 
 	sleep := []string{"sleep", "1000"}

@@ -177,6 +177,7 @@ func TestRollbackAfterADeployThatChangedNothing(t *testing.T) {
 }
 
 func TestReleaseNamesItsCommitAndTheUserOfCI(t *testing.T) {
+	testkit.NeedPrograms(t, "git")
 	dir := t.TempDir()
 	for _, args := range []string{"init", "-c user.name=test -c user.email=test@example.org commit --allow-empty -m Größer"} {
 		testkit.Must(t, exec.CommandContext(t.Context(), "git", append([]string{"-C", dir}, strings.Fields(args)...)...).Run())

@@ -2,9 +2,7 @@ package lan
 
 import (
 	"net/netip"
-	"os"
 	"os/exec"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -18,11 +16,8 @@ import (
 // enterLAN moves the test into a new network namespace, whose interface eth0 has an address and a default route.
 func enterLAN(t *testing.T) {
 	t.Helper()
-	if _, err := exec.LookPath("ip"); err != nil || os.Geteuid() != 0 {
-		t.Skip("a network namespace requires root and the ip command")
-	}
-	runtime.LockOSThread() // never unlocked, so that the namespace ends with the test
-	testkit.Must(t, unix.Unshare(unix.CLONE_NEWNET))
+	testkit.EnterNetwork(t)
+	testkit.NeedPrograms(t, "ip")
 
 	setup := exec.Command("ip", "-batch", "-")
 	setup.Stdin = strings.NewReader(`link add eth0 index 7 type veth peer name eth1

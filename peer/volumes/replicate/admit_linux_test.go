@@ -39,6 +39,7 @@ func TestCopyWaitsForAPersonIfItsHomeWasMadeAnew(t *testing.T) {
 
 // A large volume is not doubled for the sake of one file.
 func TestOfALargeVolumeOnlyWhatDiffersIsSetAside(t *testing.T) {
+	testkit.NeedHoles(t)
 	primary, b := newPair(t)
 	primary.write(t, "db", "film", "film")
 	testkit.Must(t, os.Truncate(filepath.Join(primary.At("db"), "film"), 2<<30))

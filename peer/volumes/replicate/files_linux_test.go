@@ -162,6 +162,7 @@ func TestNewHomeSendsOnlyDifferences(t *testing.T) {
 }
 
 func TestSparseFileLargerThanTheDisk(t *testing.T) {
+	testkit.NeedHoles(t)
 	primary, b := newPair(t)
 	primary.write(t, "db", "disk.img", "boot")
 	testkit.Must(t, os.Truncate(filepath.Join(primary.At("db"), "disk.img"), 1<<40))

@@ -79,6 +79,7 @@ func TestManyNames(t *testing.T) {
 
 // TestSparse takes a file of 200 GB with a little data through all operations of a replica.
 func TestSparse(t *testing.T) {
+	testkit.NeedHoles(t)
 	const size = 200 << 30
 	r, e := newRig(t), dirsync.Entry{ID: 1, Mode: 0o600, UID: uint32(os.Getuid()), GID: uint32(os.Getgid()), Size: size}
 	write := func(offset int64) dirsync.Step {

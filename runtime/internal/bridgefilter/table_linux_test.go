@@ -3,23 +3,16 @@ package bridgefilter
 import (
 	"net"
 	"net/netip"
-	"os"
-	"runtime"
 	"testing"
 
 	"github.com/google/nftables"
-	"golang.org/x/sys/unix"
 
 	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // TestLargestTable has a network of its own for each address of a node. TestDockerIsolation in scenarios shows what the rules do.
 func TestLargestTable(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("a network namespace takes root")
-	}
-	runtime.LockOSThread() // for good, so that the namespace ends with the test
-	testkit.Must(t, unix.Unshare(unix.CLONE_NEWNET))
+	testkit.EnterNetwork(t)
 	wantTables := func(when string, want int) {
 		t.Helper()
 		got, err := new(nftables.Conn).ListTables()

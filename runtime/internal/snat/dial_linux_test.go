@@ -4,8 +4,6 @@ import (
 	"errors"
 	"net"
 	"net/netip"
-	"os"
-	"runtime"
 	"testing"
 
 	"github.com/google/nftables"
@@ -24,19 +22,7 @@ var (
 // listenInNamespace moves the test into a new network namespace that has only loopback, and listens there at serverAddr.
 func listenInNamespace(t testing.TB) net.Listener {
 	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("a network namespace requires root")
-	}
-	runtime.LockOSThread() // never unlocked, so that the namespace ends with the test
-	testkit.Must(t, unix.Unshare(unix.CLONE_NEWNET))
-
-	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM, 0)
-	testkit.Must(t, err)
-	loopback, err := unix.NewIfreq("lo")
-	testkit.Must(t, err)
-	loopback.SetUint16(unix.IFF_UP)
-	testkit.Must(t, unix.IoctlIfreq(fd, unix.SIOCSIFFLAGS, loopback))
-	testkit.Must(t, unix.Close(fd))
+	testkit.EnterNetwork(t)
 
 	l, err := net.Listen("tcp4", serverAddr.String())
 	testkit.Must(t, err)

@@ -114,9 +114,7 @@ func (n neighbour) start(t *testing.T) (address string, sent func() string) {
 // If a program of another user listens on the port of the agent, commands do
 // not send it a token.
 func TestStrangers(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root can start a program as another user")
-	}
+	testkit.NeedOtherUsers(t)
 	testkit.Must(t, os.Chmod("/proc/self/exe", 0o755)) // the other user runs it, even if it was built under a strict umask
 	secret := identity.NewSecret()
 	ours, err := identity.Open(t.TempDir())

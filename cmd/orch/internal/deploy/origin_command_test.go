@@ -14,6 +14,7 @@ import (
 // checkout makes a directory a git checkout with that remote.
 func checkout(t *testing.T, dir, remote string) {
 	t.Helper()
+	testkit.NeedPrograms(t, "git")
 	for _, args := range [][]string{{"init", "-q"}, {"remote", "add", "origin", remote}} {
 		if out, err := exec.Command("git", append([]string{"-C", dir}, args...)...).CombinedOutput(); err != nil {
 			t.Fatalf("git %s: %v, %s", args[0], err, out)

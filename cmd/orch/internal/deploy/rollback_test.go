@@ -38,9 +38,7 @@ func TestRollbackNeedsTheImagesThatItRuns(t *testing.T) {
 }
 
 func TestCommitOfACheckout(t *testing.T) {
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("git is not installed")
-	}
+	testkit.NeedPrograms(t, "git")
 	dir := t.TempDir()
 	git := func(line string) string {
 		cmd := exec.Command("git", strings.Fields("-c user.name=ann -c user.email=ann@example.org "+line)...)

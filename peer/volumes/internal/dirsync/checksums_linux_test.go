@@ -53,6 +53,7 @@ func TestChecksumsAgreeWithState(t *testing.T) {
 }
 
 func TestChecksumIsOfContent(t *testing.T) {
+	testkit.NeedHoles(t)
 	dir := t.TempDir()
 	for name, size := range map[string]int64{"empty": 0, "hole": 1<<20 + 5, "longer": 2<<20 + 5, "huge": 1 << 40} {
 		testkit.Write(t, filepath.Join(dir, name), "")

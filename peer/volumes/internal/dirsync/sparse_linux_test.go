@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
+	"syscall"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api/testkit"
@@ -13,6 +15,7 @@ import (
 )
 
 func TestHolesTakeNoRoomAndNoSums(t *testing.T) {
+	testkit.NeedHoles(t)
 	p := newPair(t)
 	name := filepath.Join(p.at, "disk.img")
 	writeAt(t, name, "data", 100<<30)
@@ -30,6 +33,25 @@ func TestHolesTakeNoRoomAndNoSums(t *testing.T) {
 	p.connect()
 	if r := p.round(true); r.Sent != 0 || r.Present != r.Allocated {
 		t.Errorf("after a new start: got %+v, want nothing sent, and that the copy had all", r)
+	}
+}
+
+func TestWrittenZerosBecomeHoles(t *testing.T) {
+	dir := t.TempDir()
+	want := slices.Concat([]byte("first"), make([]byte, 2<<20), []byte("middle"), make([]byte, 2<<20), []byte("last"))
+	testkit.Write(t, filepath.Join(dir, "from"), want)
+	from, err := os.Open(filepath.Join(dir, "from"))
+	testkit.Must(t, err)
+	defer from.Close()
+	to, err := os.Create(filepath.Join(dir, "to"))
+	testkit.Must(t, err)
+	defer to.Close()
+
+	testkit.Must(t, dirsync.CopyNonZero(to, from))
+	var stat syscall.Stat_t
+	testkit.Must(t, syscall.Stat(to.Name(), &stat))
+	if same := testkit.Read(t, to.Name()) == string(want); !same || stat.Blocks*512 > 1<<20 {
+		t.Errorf("got the same content: %t, in %d bytes on the disk; want the same in at most 1 MiB", same, stat.Blocks*512)
 	}
 }
 

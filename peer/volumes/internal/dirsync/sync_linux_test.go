@@ -81,15 +81,8 @@ func (p *pair) equal() {
 	}
 }
 
-func asRoot(t *testing.T) {
-	t.Helper()
-	if os.Geteuid() != 0 {
-		t.Skip("only root may change owners and make devices")
-	}
-}
-
 func TestAllKinds(t *testing.T) {
-	asRoot(t)
+	testkit.NeedOtherUsers(t)
 	p := newPair(t)
 	in := func(name string) string { return filepath.Join(p.at, name) }
 	testkit.Must(t, os.MkdirAll(in("a/b"), 0o750))
@@ -99,14 +92,14 @@ func TestAllKinds(t *testing.T) {
 	testkit.Must(t, os.Symlink("/etc/passwd", in("outside")))
 	testkit.Must(t, os.Lchown(in("outside"), 7, 8))
 	testkit.Must(t, unix.Mkfifo(in("pipe"), 0o622))
-	testkit.Must(t, unix.Mknod(in("null"), unix.S_IFCHR|0o666, int(unix.Mkdev(1, 3))))
+	testkit.Need(t, "CAP_MKNOD", unix.Mknod(in("null"), unix.S_IFCHR|0o666, int(unix.Mkdev(1, 3))))
 	testkit.Must(t, os.WriteFile(in("program"), []byte("x"), 0o755))
 	testkit.Must(t, os.Chown(in("program"), 999, 998))
 	testkit.Must(t, os.Chmod(in("program"), 0o755|fs.ModeSetuid))
-	testkit.Must(t, unix.Setxattr(in("program"), "user.a", []byte("b\x00c"), 0))
-	testkit.Must(t, unix.Setxattr(in("program"), "security.capability",
+	testkit.Need(t, "a file system with extended attributes", unix.Setxattr(in("program"), "user.a", []byte("b\x00c"), 0))
+	testkit.Need(t, "CAP_SETFCAP", unix.Setxattr(in("program"), "security.capability",
 		[]byte("\x01\x00\x00\x02\x00\x04\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"), 0))
-	testkit.Must(t, unix.Setxattr(in("a"), "system.posix_acl_access",
+	testkit.Need(t, "a file system with ACLs", unix.Setxattr(in("a"), "system.posix_acl_access",
 		[]byte("\x02\x00\x00\x00\x01\x00\x07\x00\xff\xff\xff\xff\x02\x00\x05\x00\x07\x00\x00\x00"+
 			"\x04\x00\x05\x00\xff\xff\xff\xff\x10\x00\x05\x00\xff\xff\xff\xff\x20\x00\x00\x00\xff\xff\xff\xff"), 0))
 	testkit.Must(t, os.Chmod(p.at, 0o711))
@@ -124,6 +117,7 @@ func TestAllKinds(t *testing.T) {
 
 // TestHoles has a file that is larger than the disk.
 func TestHoles(t *testing.T) {
+	testkit.NeedHoles(t)
 	p := newPair(t)
 	f, err := os.Create(filepath.Join(p.at, "holes"))
 	testkit.Must(t, err)

@@ -3,21 +3,18 @@ package listens
 import (
 	"net"
 	"net/netip"
-	"os"
-	"runtime"
 	"slices"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // TestPoll checks that a task that does not listen gets no further full poll, and that the next poll still finds its first port, and then
 // a port that has replaced it.
 func TestPoll(t *testing.T) {
-	runtime.LockOSThread() // never unlocked, so that the thread ends with the test
-	if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
-		t.Skipf("no network namespace for user %d: %v", os.Geteuid(), err)
-	}
+	testkit.EnterNetwork(t)
 	began := time.Now()
 	polled := &task{pid: syscall.Gettid(), firstPoll: began}
 	polled.poll(began)
@@ -45,10 +42,7 @@ func TestPoll(t *testing.T) {
 
 // TestOldTask checks that the next poll of an old task finds a new port, and that only the refusal of a known port causes a full poll.
 func TestOldTask(t *testing.T) {
-	runtime.LockOSThread() // never unlocked, so that the thread ends with the test
-	if err := syscall.Unshare(syscall.CLONE_NEWNET); err != nil {
-		t.Skipf("no network namespace for user %d: %v", os.Geteuid(), err)
-	}
+	testkit.EnterNetwork(t)
 	now := time.Now()
 	polled := &task{pid: syscall.Gettid(), firstPoll: now.Add(-time.Hour)}
 	var want []uint16
