@@ -23,10 +23,10 @@ VET_MACOS = GOGC=400 GOOS=darwin GOARCH=arm64 go vet ./...
 # because the tests run thousands of nodes on as few as two cores.
 SUITE = go build -o .cache/suite ./.ci/suite && GOGC=400 ORCH_BIN='$(CURDIR)/bin/orch' exec .cache/suite
 
-.PHONY: help build dist quick test test-all test-stores test-vm preflight stress page race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
+.PHONY: help build dist quick test test-all test-stores test-unprivileged test-vm preflight stress page race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 build: ## build the static binary bin/orch
 	$(BUILD) -o bin/orch ./cmd/orch
@@ -53,6 +53,13 @@ test-all: build ## run make test and the seeded, Docker, systemd, browser and ra
 
 test-stores: build ## repeat tests with other Docker versions, image stores and releases, and with a registry (needs root and docker-registry)
 	@$(SUITE) test-stores
+
+# A container with Docker's default capabilities lacks these two.
+UNPRIVILEGED = setpriv --bounding-set=-sys_admin,-net_admin --inh-caps=-sys_admin,-net_admin
+
+test-unprivileged: build ## repeat the demo and the tests of network namespaces without CAP_SYS_ADMIN and CAP_NET_ADMIN (needs root)
+	@KEEP=0 $(UNPRIVILEGED) scenarios/demo.sh
+	@$(UNPRIVILEGED) sh -c "$(SUITE) unprivileged"
 
 test-vm: ## test the package on a real kernel: Debian 13 in QEMU (needs root, debootstrap and qemu-system-x86)
 	@$(SUITE) vm
@@ -139,10 +146,10 @@ vuln: ## check the code that orch calls for known vulnerabilities (queries vuln.
 	$(TOOL) govulncheck -format json ./... > .cache/vuln.part && mv .cache/vuln.part .cache/vuln.json
 	@go run ./.ci/vuln .github/SECURITY.md < .cache/vuln.json
 
-demo: build ## run a job on five local nodes, unplug one (without root: freeze it), and show the repair (KEEP=1 keeps the cluster)
+demo: build ## run a job on five local nodes, unplug one (without privileges: freeze it), and show the repair (KEEP=1 keeps the cluster)
 	@KEEP=$(KEEP) scenarios/demo.sh
 
-demo-stop: ## stop the cluster left by make demo KEEP=1
+demo-stop: ## remove your lab, such as the one left by make demo KEEP=1
 	@bin/orch lab down
 
 RUNS ?= 1000

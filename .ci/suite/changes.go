@@ -98,6 +98,6 @@ var areas = []area{
 	newArea("cmd/orch/internal/jobops/ cmd/orch/internal/console/", "TestFirstHourOfAnOperator"),
 	newArea("cmd/orch/internal/imagecmd/ cmd/orch/internal/secretcmd/", "TestFirstHourOfAnOperator"),
 	newArea("cmd/orch/internal/hostcmd/ cmd/orch/internal/machine/ cmd/orch/internal/ssh/", "TestInstallBehindNAT TestReloadBehindNAT"),
-	newArea("cmd/orch/internal/labcmd/ scenarios/lab/ scenarios/experiment/", "TestLabCommand"),
+	newArea("cmd/orch/internal/labcmd/ scenarios/lab/ scenarios/experiment/", "TestLabCommand TestLabWithoutCapabilities"),
 	newArea(".ci/dist/", "TestDist"),
 }

@@ -26,6 +26,8 @@ type group struct {
 	wide   bool     // more packages run at once than there are cores, since many of them mostly wait
 	flags  []string // for the tests
 
+	skips []string // the skips that CI allows in this group only, like expectedSkips
+
 	background bool // it runs beside the other groups at the lowest priority, so its tests must not depend on real time
 }
 
@@ -132,6 +134,12 @@ var groups = []group{
 		owns: func(t test) bool { return t.is("scenarios", "TestReloadFromOldestRelease") },
 	},
 	{
+		// In no target: make test-unprivileged drops the capabilities, and then runs it.
+		name: "unprivileged", about: "the packages that create network namespaces again, without the right to", wide: true,
+		repeats: func(t test) bool { return t.in(createNetworks...) },
+		skips:   []string{`^(` + strings.Join(createNetworks, "|") + `) \S+: needs CAP_SYS_ADMIN, to create a network namespace: `},
+	},
+	{
 		name: "vm", about: "the package on a real kernel, in QEMU", // in no target: only make test-vm runs it
 		owns:  func(t test) bool { return t.uses["systemdtest.BootVM"] },
 		flags: []string{"-vm"},
@@ -146,6 +154,12 @@ var slow = []string{
 	"runtime/fence", "peer/volumes/replicate", "runtime/process", "gossip/replica", "gossip/presence", "runtime/docker", "gossip/discover",
 	"gossip/transport/routes", "peer/volumes/snapshot", "scenarios/sim",
 	"peer/volumes/migrate", "peer/volumes/internal/dirsync", "gossip/transport/tunnel", "peer/internal/network/mesh", "peer/internal/images", "runtime",
+}
+
+// createNetworks are the packages whose tests call testkit.EnterNetwork or testkit.NeedNetwork.
+var createNetworks = []string{
+	"gossip/discover", "peer/addresses/lan", "runtime/docker/internal/listens", "runtime/gateway", "runtime/internal/bridgefilter",
+	"runtime/internal/snat",
 }
 
 // smoke reports whether t is among the few tests of real nodes that make test runs.

@@ -194,6 +194,7 @@ func runGroup(ctx context.Context, r *report, g group, tests []test, wanted func
 		}
 	}()
 
+	r.groupSkips = g.skips
 	failed := len(r.failures)
 	inMemory := filesOfOrch(box.path(memory))
 	for _, c := range plan(tests, wanted) {

@@ -18,6 +18,8 @@ type report struct {
 	out    io.Writer
 	strict bool // an unexpected skip is a failure
 
+	groupSkips []string // the further skips that the current group expects
+
 	output   map[id][]string // the lines of the tests and packages that have not ended
 	broken   map[string]bool // the packages that are running and have a failed test
 	ended    map[id]bool     // the tests of this group that have a result
@@ -119,7 +121,7 @@ func (r *report) endTest(of id, action string) {
 				reason = cmp.Or(place.ReplaceAllString(line, ""), reason)
 			}
 		}
-		if r.strict && !expectedSkip(of.String(), reason) {
+		if r.strict && !expectedSkip(of.String(), reason, r.groupSkips) {
 			r.fail(of.String(), []string{"skipped: " + reason, "In CI, only the skips in .ci/suite/skips.go are allowed."})
 			return
 		}

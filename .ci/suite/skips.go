@@ -26,12 +26,13 @@ var expectedSkips = []string{
 	`^runtime/process \S+: only who has CAP_SYS_(RESOURCE|NICE) `,
 }
 
-// expectedSkip reports whether CI allows that a test, named "PACKAGE TEST", is skipped for that reason.
-func expectedSkip(name, reason string) bool {
+// expectedSkip reports whether CI allows that a test, named "PACKAGE TEST", is skipped for that reason. The patterns of the
+// test's group count too.
+func expectedSkip(name, reason string, ofGroup []string) bool {
 	if strings.HasPrefix(reason, "the history of this checkout does not reach back") {
 		return shallow() // .ci/run has tried to fetch the history
 	}
-	return slices.ContainsFunc(expectedSkips, func(pattern string) bool {
+	return slices.ContainsFunc(slices.Concat(expectedSkips, ofGroup), func(pattern string) bool {
 		return regexp.MustCompile(pattern).MatchString(name + ": " + reason)
 	})
 }

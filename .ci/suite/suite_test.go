@@ -69,11 +69,34 @@ func TestTargetsLeaveNoGroupOut(t *testing.T) {
 		return all
 	}
 	got, want := append(names("test", ""), names("test-all", "test")...), names("test-all", "")
-	if !slices.Equal(got, want) || len(want)+len(names("test-stores", "")) != len(groups)-1 {
-		t.Errorf("make test and the rest run %q, and make test-all runs %q, want all but test-stores and vm in both", got, want)
+	if !slices.Equal(got, want) || len(want)+len(names("test-stores", "")) != len(groups)-2 {
+		t.Errorf("make test and the rest run %q, and make test-all runs %q, want all but test-stores, unprivileged and vm in both",
+			got, want)
 	}
 	if _, err := choose("tset", ""); err == nil {
 		t.Error("a target that does not exist is no error")
+	}
+}
+
+func TestSkipsWithoutCapabilities(t *testing.T) {
+	chosen, err := choose("unprivileged", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	const noCapability = "needs CAP_SYS_ADMIN, to create a network namespace: operation not permitted"
+	for _, c := range []struct {
+		reason  string
+		ofGroup []string
+		want    bool
+	}{
+		{noCapability, chosen[0].skips, true},
+		{noCapability, nil, false},
+		{"needs the program ip: not found", chosen[0].skips, false},
+	} {
+		if got := expectedSkip("gossip/discover TestPortIsTaken", c.reason, c.ofGroup); got != c.want {
+			t.Errorf("%q with the patterns %q: got %t, want %t", c.reason, c.ofGroup, got, c.want)
+		}
 	}
 }
 
