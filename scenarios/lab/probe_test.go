@@ -16,7 +16,8 @@ func TestRequirement(t *testing.T) {
 		{findings{packages: []string{"iptables"}}, "the package iptables"},
 		{findings{isRoot: true, capabilities: both, refusal: refused}, "CAP_SYS_ADMIN and CAP_NET_ADMIN"},
 		{findings{isRoot: true, capabilities: both[1:], refusal: refused}, "CAP_NET_ADMIN"},
-		{findings{isRoot: true, capabilities: both, packages: []string{"iproute2"}}, "CAP_SYS_ADMIN, CAP_NET_ADMIN and the package iproute2"},
+		{findings{isRoot: true, capabilities: both, packages: []string{"iproute2"}},
+			"CAP_SYS_ADMIN, CAP_NET_ADMIN and the package iproute2"},
 		{findings{isRoot: true, refusal: refused},
 			"network namespaces, which the kernel or a security profile such as seccomp refuses here (not permitted)"},
 	} {
