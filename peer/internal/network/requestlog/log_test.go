@@ -169,6 +169,7 @@ func TestFollowTwoAgents(t *testing.T) {
 		step := func(by *Log, path string) {
 			serve(by, path, "")
 			time.Sleep(2 * writeEvery)
+			synctest.Wait() // the reader polls at the same instant, and must not see a directory that is half removed
 		}
 		step(old, "/0")
 		step(old, "/1")
