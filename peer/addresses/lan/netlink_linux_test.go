@@ -20,7 +20,8 @@ func enterLAN(t *testing.T) {
 	testkit.NeedPrograms(t, "ip")
 
 	setup := exec.Command("ip", "-batch", "-")
-	setup.Stdin = strings.NewReader(`link add eth0 index 7 type veth peer name eth1
+	setup.Stdin = strings.NewReader(`address flush dev lo
+link add eth0 index 7 type veth peer name eth1
 link set eth0 up
 address add 192.0.2.2/24 dev eth0
 route add default via 192.0.2.1
