@@ -130,8 +130,10 @@ var groups = []group{
 		},
 	},
 	{
-		name: "releases", target: "test-stores", about: "the reload again, from the oldest release that has it",
-		owns: func(t test) bool { return t.is("scenarios", "TestReloadFromOldestRelease") },
+		name: "releases", target: "test-stores", about: "the reload and the upgrades of volumes again, from other releases",
+		owns: func(t test) bool {
+			return t.is("scenarios", "TestReloadFromOldestRelease", "TestDockerUpgradeFromOtherReleases")
+		},
 	},
 	{
 		// In no target: make test-unprivileged drops the capabilities, and then runs it.
