@@ -20,7 +20,7 @@ func TestReadme(t *testing.T) {
 	kill, showRepair, cleanUp, submitProcess, experiment := blocks[4], blocks[5], blocks[6], blocks[7], blocks[8]
 	start, join := agents[0], agents[1]
 	cleanUp = strings.Replace(cleanUp, "$!", "$(cat "+backgroundPID+")", 1) // each command has a shell of its own
-	says(t, "the first command", build, "make build") // the Makefile has run it for this test
+	says(t, "the first command", build, "make build")                       // the Makefile has run it for this test
 
 	host := newNetwork(t).machine("laptop", "192.168.1.9/24")
 	haveImage(t, host.Host(), "tiny:1")
