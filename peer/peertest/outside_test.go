@@ -1,4 +1,4 @@
-package peertest
+package peertest_test
 
 import (
 	"os"
@@ -8,21 +8,19 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
 // The harness has to fail the inner test, so that test runs in a process of its own.
 func TestIngressPortFailsTheTest(t *testing.T) {
-	if raceEnabled {
-		t.Skip("tests in virtual time do not work with the race detector")
-	}
-
 	const innerVariable = "PEERTEST_INNER"
 	if os.Getenv(innerVariable) != "" {
-		Test(t, Options{Nodes: 1, Driver: "docker", Tunnels: true, Silent: true}, func(_ *testing.T, c *Cluster) {
-			web := Container("web", "nginx", 1)
+		options := peertest.Options{Nodes: 1, Driver: "docker", Tunnels: true, Silent: true}
+		peertest.Test(t, options, func(_ *testing.T, c *peertest.Cluster) {
+			web := peertest.Container("web", "nginx", 1)
 			web.Ports = []api.Port{{Published: 18080, Target: 80, Protocol: "tcp", Mode: api.PortIngress}}
 			c.Run(time.Minute, web)
-			time.Sleep(time.Minute)
+			c.Pass(time.Minute)
 		})
 		return
 	}
