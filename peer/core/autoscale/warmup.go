@@ -39,7 +39,7 @@ func isAtWork(task instance, current sample, past *slotHistory) bool {
 		return current.Age >= maxPortWait+task.startPeriod
 	case current.HasBacklog: // a generous start period must not keep clients waiting
 		return served >= warmUp
-	case task.isCheckedWorker: // an added worker is never idle, so its start period ends with its first successful check
+	case task.isCheckedWorker && !current.HasClients: // an added worker is never idle, so a successful check ends its start period
 		return served >= warmUp
 	}
 	return served >= warmUp+task.startPeriod
@@ -67,10 +67,10 @@ func listensAsDeclared(spec *api.Job, openPorts string) bool {
 	return len(isOpen) == 0 || slices.Contains(isOpen, true)
 }
 
-// isCheckedWorker reports whether the task passes a health check, and neither declares nor opens a port. A server's check often passes
-// as soon as it listens, which says little about the rest of its start.
+// isCheckedWorker reports whether the task passes a health check, and its job has no port or domain. A server's check often passes
+// as soon as it listens, which says little about the rest of its start. An open port proves nothing, since workers serve metrics too.
 func isCheckedWorker(spec *api.Job, task *record.Assignment) bool {
-	isServer := len(spec.Ports) > 0 || len(spec.Domains) > 0 || task.OpenPorts != ""
+	isServer := len(spec.Ports) > 0 || len(spec.Domains) > 0
 	return !isServer && task.Health == runtime.Healthy
 }
 

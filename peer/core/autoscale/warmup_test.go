@@ -48,6 +48,10 @@ func TestStartIsToldFromLoad(t *testing.T) {
 	domain := func(spec *api.Job) { spec.Domains = []api.Domain{{Name: "shop.test"}} }
 	udp := func(spec *api.Job) { spec.Ports = []api.Port{{Published: 53, Protocol: "udp"}} }
 	startPeriod := func(spec *api.Job) { spec.Healthcheck.StartPeriod = api.Duration(2 * time.Minute) }
+	server := func(spec *api.Job) {
+		port(spec)
+		startPeriod(spec)
+	}
 
 	closed := func(m moment) { m.OpenPorts = "" }
 	listensLate := func(before string) func(moment) {
@@ -124,14 +128,19 @@ func TestStartIsToldFromLoad(t *testing.T) {
 		{"a port never opens", port, closed, 305},
 		{"a start period", startPeriod, func(m moment) { m.HasClients = true }, 155},
 		{"clients wait during the start period", startPeriod, func(m moment) { m.HasBacklog = true }, 35},
-		{"idle during the start period", startPeriod, idleBetween(0, 45*time.Second, checked("80")), 55},
-		{"idle after a costly start", startPeriod, idleBetween(40*time.Second, 60*time.Second, checked("80")), 70},
-		{"idle only in the first seconds", startPeriod, idleBetween(0, 20*time.Second, checked("80")), 155},
-		{"idle only before its check passes", startPeriod, idleBetween(0, 45*time.Second, passesLate), 155},
+		{"idle during the start period", server, idleBetween(0, 45*time.Second, checked("80")), 55},
+		{"idle after a costly start", server, idleBetween(40*time.Second, 60*time.Second, checked("80")), 70},
+		{"idle only in the first seconds", server, idleBetween(0, 20*time.Second, checked("80")), 155},
+		{"idle only before its check passes", server, idleBetween(0, 45*time.Second, passesLate), 155},
 		{"idle, and a port never opens", port, idleBetween(0, 45*time.Second, closed), 55},
 		{"idle until a port opens", port, idleBetween(0, 55*time.Second, listensLate("")), 95},
 		{"a busy worker passes its check", startPeriod, checked(""), 35},
-		{"a busy server passes its check", startPeriod, checked("80"), 155},
+		{"a busy worker serves metrics", startPeriod, checked("9100"), 35},
+		{"a busy server is reached only by name", startPeriod, func(m moment) {
+			checked("80")(m)
+			m.HasClients = true
+		}, 155},
+		{"a busy server passes its check", server, checked("80"), 155},
 		{"a busy worker has no check", startPeriod, closed, 155},
 		{"restarts under load", startPeriod, restartInTurn(true, runtime.Healthy), 20},
 		{"a costly restart of idle tasks", port, restartIdle(false), 0},
