@@ -30,8 +30,8 @@
 //
 // The names tasks.db and tasks.db.shop have one address for each ready task, which leads to just that task. If no task is
 // ready, they have one for each task that has a node. A task of the service finds its own address there, and reaches its peers
-// whether they are ready or not. Other clients get addresses that refuse while their task is unready. The name 0.tasks.db reaches task 0
-// alone, whether that is ready or not.
+// whether they are ready or not. Other clients get addresses that refuse while their task is unready and another is ready. The name
+// 0.tasks.db reaches task 0 alone, whether that is ready or not.
 //
 // # Isolation
 //

@@ -182,7 +182,7 @@ func TestOnlyMembersReachAnUnreadyTask(t *testing.T) {
 		}{
 			{"the task is ready", []api.ServiceTask{other, one}, hello},
 			{"only another task is ready", []api.ServiceTask{other, unready(one)}, "refused"},
-			{"no task is ready", []api.ServiceTask{unready(other), unready(one)}, "refused"},
+			{"no task is ready", []api.ServiceTask{unready(other), unready(one)}, hello},
 			{"its replacement is not ready", []api.ServiceTask{other, one, unready(task("shop-db.1@2", "n3", 80))}, hello},
 		} {
 			n.setReplicas(service("shop", "db", []int{80}, step.tasks...))

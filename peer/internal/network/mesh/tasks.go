@@ -18,8 +18,9 @@ import (
 // A slot can have two addresses. Members of a cluster have to reach each other before they can become healthy, so the address of "db.0"
 // leads to an unready task too. Numbered names resolve to it, and so does tasks.db for the tasks of db. Other clients of tasks.db get the
 // address of "db.0/ready". It has no listener while the task is unready, so that they are refused, and try the next address.
+// While no task is ready, both addresses lead to the task, because the members of a cluster may belong to several services.
 
-// readyOnly is the suffix of a slot whose address leads only to a ready task.
+// readyOnly is the suffix of a slot whose address leads only to a ready task, if the service has any.
 const readyOnly = "/ready"
 
 // A Roster has what the names of tasks depend on, apart from the services.
@@ -89,11 +90,13 @@ func (p *plan) addTasks(b *addressBook, now time.Time) {
 	// An address leads to the slot's ready instance, or else to its newest one, which is listed last. A task on a node that is down
 	// refuses clients, so that they try the next member.
 	for s := range p.withTaskAddresses(b) {
+		noneIsReady := !slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready })
 		for _, t := range s.Tasks {
-			if t.Ready || !p.roster.Down[t.Node] {
+			isReachable := t.Ready || !p.roster.Down[t.Node]
+			if isReachable {
 				p.offerInstance(slotOf(t.Task), t)
 			}
-			if t.Ready || t.AwaitsPort {
+			if t.Ready || t.AwaitsPort || isReachable && noneIsReady {
 				p.offerInstance(slotOf(t.Task)+readyOnly, t)
 			}
 		}
