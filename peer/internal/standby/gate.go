@@ -60,6 +60,13 @@ func (g *fetchGate) pause(ctx context.Context) bool {
 	}
 }
 
+// resume ends a pause.
+func (g *fetchGate) resume() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.fullAt = time.Time{}
+}
+
 // isSettled reports whether no fetch has run lately. A copy looks like an ordinary image to other nodes until its fetch has marked it.
 func (g *fetchGate) isSettled() bool {
 	g.mu.Lock()

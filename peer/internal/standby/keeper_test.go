@@ -43,7 +43,7 @@ func (e *engine) names() (names []string) {
 	return names
 }
 
-func (e *engine) isFull() bool { return e.room.Load() > 0 && int64(len(e.names())) >= e.room.Load() }
+func (e *engine) isFull() bool { return e.room.Load() != 0 && int64(len(e.names())) >= e.room.Load() }
 
 func (e *engine) HasImage(name string) bool {
 	_, has := e.images.Load(name)

@@ -97,6 +97,11 @@ func (k *Keeper) MakeRoom(ctx context.Context, seen int64) {
 	for _, c := range doubtful {
 		k.remove(ctx, c, "the disk is full")
 	}
+
+	// A step that fails without any copy in its way, as for an image larger than the disk, must not keep the copies away.
+	if k.Freed() == seen {
+		k.fetches.resume()
+	}
 }
 
 // remove removes a copy. The caller holds k.removing.

@@ -76,6 +76,23 @@ func TestCopiesGiveWayToAnUpload(t *testing.T) {
 	})
 }
 
+func TestCopiesReturnIfTheyWereNotInTheWay(t *testing.T) {
+	withRig(t, 2, func(r *rig) {
+		small := r.Nodes[1]
+		const noRoomAtAll = -1
+		first, second := r.fillWithCopies(small, noRoomAtAll)
+
+		load := api.ImageLoad{Image: "huge:1", ID: "sha256:" + strings.Repeat("b", 64)}
+		if err := small.Agent.LoadImage(r.T.Context(), load, strings.NewReader("archive")); err == nil {
+			r.T.Fatal("got no error for an image that cannot fit, want one")
+		}
+		r.Holds("the copies have made way", peertest.AllOf(r.has(small, first, false), r.has(small, second, false)))
+
+		r.engines[small].room.Store(0)
+		r.Within(16*time.Minute, "the copies return", peertest.AllOf(r.has(small, first, true), r.has(small, second, true)))
+	})
+}
+
 func TestCopiesDoNotDisplaceEachOther(t *testing.T) {
 	withRig(t, 2, func(r *rig) {
 		small := r.Nodes[1]
