@@ -17,6 +17,9 @@ import (
 // a minute to start a container.
 const stallTime = time.Minute
 
+// giveUpWindow is how long after stallTime a repair can be given up.
+const giveUpWindow = 20 * time.Second
+
 // failStalledRepair fails the attempt that a flow is starting, if it is a stalled repair that another node could take.
 func (t *Tasks) failStalledRepair(f *taskFlow, now time.Time) {
 	// The flow has no deadline while it waits for its turn or runs hooks.
@@ -26,7 +29,7 @@ func (t *Tasks) failStalledRepair(f *taskFlow, now time.Time) {
 	}
 
 	// A start that is only slow must not lose minutes because another node becomes free late.
-	if stalledFor > 2*stallTime {
+	if stalledFor > stallTime+giveUpWindow {
 		return
 	}
 
