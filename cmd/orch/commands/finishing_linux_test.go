@@ -159,6 +159,31 @@ func TestScalingUpBesideAStop(t *testing.T) {
 	}
 }
 
+func TestScalingUpAfterTheStoppingNodeDies(t *testing.T) {
+	for flags, want := range map[string]string{
+		"--failover-after 10m":  "  running  ",
+		"--on-partition freeze": "may still be running on",
+	} {
+		t.Run(flags, func(t *testing.T) {
+			onSmallNodes(t, 3, func(_ *testing.T, o *operator) {
+				o.Script(fake.Behaviour{StopTakes: time.Minute})
+				o.orch("node cordon n0 n1", exit.Done)
+				o.orch("run --name worker --stop-timeout 2m "+flags+" v1", exit.Done)
+				o.orch("node resume n0 n1", exit.Done)
+
+				o.orch("scale -d worker=0", exit.Done)
+				o.Pass(5 * time.Second)
+				o.Crash(o.Nodes[2])
+				o.orch("scale -d worker=1", exit.Done)
+				o.Pass(20 * time.Second)
+				if got := o.orch("ps --no-trunc worker", exit.Done).Out; !strings.Contains(got, want) {
+					o.T.Errorf("got %q, want %q in it", got, want)
+				}
+			})
+		})
+	}
+}
+
 func TestShortenAStop(t *testing.T) {
 	for command, want := range map[string]int{"rm -d -f worker": 0, "stop -d -t 1 worker": 0, "stop -d worker": 2} {
 		t.Run(command, func(t *testing.T) {

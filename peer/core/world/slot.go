@@ -55,7 +55,7 @@ func (w *World) Condition(job *record.Job, key record.SlotKey) Condition {
 		return Undecided
 	}
 
-	if task.State.Live() || mustExitFirst(job, task) || w.awaitsStopForFault(job, task) {
+	if task.State.Live() || mustExitFirst(w, job, task) || w.awaitsStopForFault(job, task) {
 		return conditionOfActive(w, job, key, task)
 	}
 	return Unserved
@@ -143,7 +143,7 @@ func (w *World) IsReclaimAheadOfGossip(task *record.Assignment) bool {
 
 // mustExitFirst reports whether the task is stopping and must exit before its slot is placed again. That
 // includes a preempted task, which would otherwise keep running until its replacement is healthy.
-func mustExitFirst(job *record.Job, task *record.Assignment) bool {
+func mustExitFirst(w *World, job *record.Job, task *record.Assignment) bool {
 	if task.State != api.Stopping {
 		return false
 	}
@@ -151,9 +151,10 @@ func mustExitFirst(job *record.Job, task *record.Assignment) bool {
 		return true
 	}
 
-	// A task that may rely on being the only instance waits if it was stopped or scaled away, and is now wanted again.
+	// A task that may rely on being the only instance waits if it was stopped or scaled away, and is now wanted again. An unreachable
+	// node finishes the stop by itself, so its failover delay does not apply.
 	mayRelyOnBeingAlone := job.Spec.Frozen() || isSingleWorker(&job.Spec)
-	return mayRelyOnBeingAlone && task.ReasonKind == reason.KindNotWanted
+	return mayRelyOnBeingAlone && task.ReasonKind == reason.KindNotWanted && w.Node(task.Owner()).Up()
 }
 
 // conditionAtMostOnce implements [World.Condition] for a task that must never start twice. The task gets another node

@@ -32,7 +32,7 @@ func (j *Job) warnOfDowntime(s Status) {
 			"To avoid this, keep capacity free for one more task", j.Name, Indexes(lackedCapacity))
 	}
 	if len(atNodeLimit) > 0 {
-		j.Report().Warnf("%s.%s had downtime: the limit per node (--max-per-node) kept the new task from starting before the old one stopped. "+
-			"To avoid this, raise the limit or add a node", j.Name, Indexes(atNodeLimit))
+		j.Report().Warnf("%s.%s had downtime: the limit per node (--max-per-node) kept each new task from starting before "+
+			"the old one stopped. To avoid this, raise the limit or add a node", j.Name, Indexes(atNodeLimit))
 	}
 }
