@@ -18,9 +18,8 @@ func TestReadme(t *testing.T) {
 	blocks := readmeBlocks(t, "Quick start", 9)
 	build, agents, listNodes, submit := blocks[0], commandsIn(t, blocks[1], 2), blocks[2], blocks[3]
 	kill, showRepair, cleanUp, submitProcess, experiment := blocks[4], blocks[5], blocks[6], blocks[7], blocks[8]
-	start, join := agents[0], agents[1]
-	cleanUp = strings.Replace(cleanUp, "$!", "$(cat "+backgroundPID+")", 1) // each command has a shell of its own
-	says(t, "the first command", build, "make build")                       // the Makefile has run it for this test
+	start, join := strings.TrimSpace(agents[0]), strings.TrimSpace(agents[1])
+	says(t, "the first command", build, "make build") // the Makefile has run it for this test
 
 	host := newNetwork(t).machine("laptop", "192.168.1.9/24")
 	haveImage(t, host.Host(), "tiny:1")
@@ -73,7 +72,7 @@ func TestReadme(t *testing.T) {
 		t.Errorf("after the cleanup: got the containers and networks\n%swant none", left.stdout)
 	}
 
-	// The variant without Docker has no port forward to stop.
+	// The variant without Docker begins with new data directories.
 	const drivers = " --drivers process"
 	host.must("rm -r ~/orch-n1 ~/orch-n2")
 	host.begin(ctx, start+drivers)
@@ -81,10 +80,13 @@ func TestReadme(t *testing.T) {
 	must(t, host.shell(ctx, join+drivers).Start())
 	host.prints(ctx, "orch nodes", 2, " ready ")
 	host.must(submitProcess)
+	host.prints(ctx, "orch ps", 2, " running ")
 	host.must("orch wait web && orch status")
 	host.must(kill)
 	host.prints(ctx, "orch ps", 2, " n1    running ")
-	host.must("orch rm web && orch leave --force")
+	must(t, host.shell(ctx, join+drivers).Start())
+	host.prints(ctx, "orch nodes", 2, " ready ")
+	host.must(cleanUp)
 	host.ends(engineTime)
 
 	// The test is root already. It runs the experiment only once, which is too few runs for the README's confidence interval.
@@ -152,16 +154,13 @@ func (m *machine) haveStandIn(image, steps string) {
 	m.must(fmt.Sprintf("docker create --name base tiny:1 %s && docker commit base %s && docker rm base", steps, image))
 }
 
-// backgroundPID is the file with the process ID of the command that a console block has started in the background.
-const backgroundPID = "/run/background"
-
 // replay runs the commands of a console block, and checks that they print the lines that the block shows. Either node may win an
 // auction, so n1 and n2 count as equal.
 func (m *machine) replay(ctx context.Context, console string) {
 	m.t.Helper()
 	for _, e := range exchangesOf(console) {
 		if command, inBackground := strings.CutSuffix(e.command, " &"); inBackground {
-			must(m.t, m.shell(ctx, "echo $$ >"+backgroundPID+"; exec "+command).Start())
+			must(m.t, m.shell(ctx, command).Start())
 			continue
 		}
 
