@@ -159,11 +159,10 @@ func (d *download) receive(ctx context.Context, file *os.File, source Source, te
 
 // checkRoom fails if the directory is known to have fewer bytes free than needed.
 func checkRoom(dir string, needed int64) error {
-	room, err := disk.RoomAt(dir)
-	if err != nil || room.Free >= needed {
-		return nil
+	if room, err := disk.RoomAt(dir); err == nil && room.Free < needed {
+		return noRoomError{fmt.Errorf("directory %s has only %s free, and the image needs %s", dir, api.Bytes(room.Free), api.Bytes(needed))}
 	}
-	return noRoomError{fmt.Errorf("directory %s has only %s free, and the image needs %s", dir, api.Bytes(room.Free), api.Bytes(needed))}
+	return nil
 }
 
 // request asks the source for an archive, and returns its response unless that is a refusal.
