@@ -126,6 +126,7 @@ func (n *Node) open(fresh bool) (*Agent, error) {
 	}
 	if n.Volumes != nil {
 		cfg.Drivers = []runtime.Driver{n.Volumes}
+		cfg.RoomAt = c.roomAt
 	}
 	if c.options.LAN {
 		cfg.LAN = c.LAN.machineOf(a, nd.Addr())

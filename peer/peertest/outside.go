@@ -7,9 +7,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"strings"
 	"sync"
+	"syscall"
 
 	"github.com/exitae337/orchestergo/peer"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
 // keepInside keeps an agent that runs the mesh and orders certificates away from the real network.
@@ -31,6 +34,21 @@ func (n *Node) keepInside(cfg *peer.Config) {
 		})
 		return nil, errors.New("tests in virtual time have no real sockets")
 	}
+}
+
+// roomAt measures a disk that the test has mounted, and reports any other as empty. A node erases deleted volumes when its disk runs low,
+// so a test would otherwise depend on what other programs write to this computer.
+func (c *Cluster) roomAt(path string) (disk.Room, error) {
+	var own, shared syscall.Stat_t
+	if err := errors.Join(syscall.Stat(path, &own), syscall.Stat(c.Dir, &shared)); err != nil {
+		return disk.Room{}, err
+	}
+	if own.Dev != shared.Dev && strings.HasPrefix(path, c.Dir) {
+		return disk.RoomAt(path)
+	}
+
+	const size = 100 << 30
+	return disk.Room{Free: size, Size: size}, nil
 }
 
 // An OutsideService answers requests in place of the network.

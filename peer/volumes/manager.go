@@ -80,10 +80,14 @@ func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
 		s.Update(func(c *core.Core) { c.EngineCheck.EnableComparisons() })
 	}
 
+	roomAt := disk.RoomAt
+	if m.cfg.RoomAt != nil {
+		roomAt = m.cfg.RoomAt
+	}
 	m.trash = trash.Open(trash.Config{
 		Dir:    filepath.Join(m.cfg.Dir.Path, "deleted"),
 		Node:   s.ID.Short(),
-		Room:   disk.RoomAt,
+		Room:   roomAt,
 		Notify: m.announce,
 		Log:    m.log,
 	})

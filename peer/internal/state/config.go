@@ -21,6 +21,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/reload"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
 // Config configures a node. All fields up to Log are needed unless they say otherwise.
@@ -87,6 +88,8 @@ type Config struct {
 	Authority   http.RoundTripper // carries the requests to the certificate authority
 	// BeforeWrite can delay or fail each write of the table.
 	BeforeWrite func() error
+	// RoomAt replaces the measurement of the disks on which deleted volumes are kept.
+	RoomAt func(path string) (disk.Room, error)
 	// Gateway replaces the gateway through which the node tests its task network.
 	Gateway func() runtime.Gateway
 	// LookupIP resolves the names of domains.
