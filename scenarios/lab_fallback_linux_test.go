@@ -88,6 +88,7 @@ func (r *confinedRoot) awaitNothingLeft() {
 }
 
 func TestLabWithoutCapabilities(t *testing.T) {
+	t.Parallel() // its subtests take turns
 	for dropped, missing := range map[string]string{
 		"-sys_admin,-net_admin": "CAP_SYS_ADMIN and CAP_NET_ADMIN", "-sys_admin": "CAP_SYS_ADMIN", "-net_admin": "CAP_NET_ADMIN",
 	} {
@@ -116,6 +117,7 @@ func TestLabWithoutCapabilities(t *testing.T) {
 
 // Without a PID namespace, each of the two processes of an experiment cleans up if the other one is killed.
 func TestKilledExperimentWithoutCapabilities(t *testing.T) {
+	t.Parallel() // its subtests take turns
 	for _, victim := range []string{"parent", "child"} {
 		t.Run(victim, func(t *testing.T) {
 			r := newConfinedRoot(t, "-sys_admin,-net_admin")
