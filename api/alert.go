@@ -49,6 +49,7 @@ const (
 	AlertCanaryWaiting AlertKind = "canary_waiting" // canaries were neither promoted nor rolled back
 	AlertRolledBack    AlertKind = "rolled_back"    // an update failed and was rolled back
 	AlertChangeLost    AlertKind = "change_lost"    // a change to a job was overwritten by a concurrent one
+	AlertCreatedTwice  AlertKind = "created_twice"  // a retried request ran a batch job again, or brought a removed job back
 	AlertTaskMisplaced AlertKind = "task_misplaced" // a task is running, but no node meets its job's constraints
 	AlertNotApart      AlertKind = "not_apart"      // tasks of two jobs of one anti-affinity group share a node
 	AlertRunFailed     AlertKind = "run_failed"     // the latest scheduled run failed

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/consistency"
 	"github.com/exitae337/orchestergo/peer/addresses"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/internal/loop"
@@ -53,6 +54,7 @@ var (
 	_ api.RequestLogger  = (*Peer)(nil)
 	_ api.NetworkServer  = (*Peer)(nil)
 	_ api.ImageLister    = (*Peer)(nil)
+	_ consistency.Node   = (*Peer)(nil)
 	_ api.Rebalancer     = (*Peer)(nil)
 )
 

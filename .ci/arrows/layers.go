@@ -13,7 +13,7 @@ var (
 	// No I/O.
 	pauses    = newLayer("pauses", "runtime/util/timing")
 	paths     = newLayer("paths", "api/urlpath")
-	types     = newLayer("types", "api", "api/wording", "runtime").on(pauses, paths)
+	types     = newLayer("types", "api", "api/consistency", "api/wording", "runtime").on(pauses, paths)
 	protocols = newLayer("protocols", "gossip", "gossip/ipscope", "gossip/members", "gossip/wire").on(pauses)
 	auction   = newLayer("auction", "bidding", "bidding/room").on(types, protocols)
 	core      = newLayer("core", "peer/core/...").on(auction)

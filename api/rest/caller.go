@@ -56,7 +56,7 @@ func (s *Server) callerOf(r *http.Request) caller {
 		}
 	}
 	if s.cfg.Tokens != nil && strings.HasPrefix(value, api.TokenPrefix) {
-		if t, ok := s.cfg.Tokens(value); ok {
+		if t, ok := s.findToken(r, value); ok {
 			return caller{Token: t, known: true, value: value, until: until}
 		}
 		return caller{}

@@ -20,6 +20,7 @@ import (
 	"sync/atomic"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/consistency"
 )
 
 var _ api.Service = (*Client)(nil)
@@ -71,6 +72,9 @@ type Client struct {
 	endpoints []*endpoint
 	onWrite   func()                                          // may be nil
 	admit     func(ctx context.Context, address string) error // may be nil
+
+	readsLocally bool
+	writes       consistency.Report // see Durability
 
 	mu   sync.Mutex // guards the following fields
 	at   int        // index of the endpoint that responded most recently
@@ -196,6 +200,7 @@ type request struct {
 	accept  string
 	opts    api.WriteOptions // for job writes; an idempotency key allows retries
 	upgrade http.Header      // WebSocket handshake headers, or nil
+	local   bool             // a read should return the node's own view
 	secret  bool             // the body contains a secret, so the server must be trusted
 }
 
@@ -211,6 +216,7 @@ func (q request) changesCluster() bool {
 // do tries each endpoint in turn until one responds. A write that may have arrived is retried only if it has an idempotency key. Error
 // responses are returned as errors. The caller must close the response body.
 func (c *Client) do(ctx context.Context, q request) (*http.Response, error) {
+	q.local = c.readsLocally
 	announce := sync.OnceFunc(func() { c.announce(q) })
 	var tried []FailedRequest
 	var unknown error // set once a write may have arrived
@@ -319,6 +325,9 @@ func (e *endpoint) newRequest(ctx context.Context, q request, token string) (*ht
 	}
 	if q.accept != "" {
 		req.Header.Set("Accept", q.accept)
+	}
+	if q.local {
+		req.Header.Set(headerConsistency, consistencyLocal)
 	}
 	maps.Copy(req.Header, q.upgrade)
 	setWriteOptions(req.Header, q.opts)

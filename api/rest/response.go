@@ -11,6 +11,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/consistency"
 	"github.com/exitae337/orchestergo/api/internal/redact"
 )
 
@@ -54,6 +55,7 @@ type response struct {
 	route  string // the path of the route; empty if there is no such path
 	who    api.Token
 	reader *redact.Reader // nil until the caller is authenticated
+	report consistency.Report
 }
 
 // readerOf returns the caller that w responds to. An unauthenticated caller owns nothing.
@@ -67,13 +69,14 @@ func readerOf(w http.ResponseWriter) *redact.Reader {
 func (a *response) WriteHeader(status int) {
 	if a.status == 0 {
 		a.status = status
+		setOutcome(a.Header(), status, a.report.Outcome())
 	}
 	a.ResponseWriter.WriteHeader(status)
 }
 
 func (a *response) Write(b []byte) (int, error) {
 	if a.status == 0 {
-		a.status = http.StatusOK
+		a.WriteHeader(http.StatusOK)
 	}
 	return a.ResponseWriter.Write(b)
 }

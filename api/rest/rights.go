@@ -2,11 +2,13 @@ package rest
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/consistency"
 )
 
 // A rule returns an error if the token does not permit the request.
@@ -50,9 +52,11 @@ func no(_ *Server, r *http.Request, who api.Token) error {
 // stored is a rule that allows the request here, since the node checks the token's rights when it stores the job.
 func stored(*Server, *http.Request, api.Token) error { return nil }
 
-// ownJobs allows a request for jobs and tasks in the token's projects.
+// ownJobs allows a request for jobs and tasks in the token's projects. A removed job stays in its project, so that a request can be retried.
 func ownJobs(s *Server, r *http.Request, who api.Token) error {
-	_, err := s.ownedJobs(r, who)
+	_, err := ownedJobs(r, who, func(ctx context.Context, name string) (api.Job, error) {
+		return consistency.JobOrRemoved(ctx, s.cfg.Service, who, name)
+	})
 	return err
 }
 
@@ -73,7 +77,7 @@ func ownLogs(s *Server, r *http.Request, who api.Token) error {
 // insideJob is the rule for running a command in a task, forwarding a port and moving a task. The job must be in one of the token's
 // projects. The token must also allow every privilege that the job uses, because a command inherits its task's privileges.
 func insideJob(s *Server, r *http.Request, who api.Token) error {
-	jobs, err := s.ownedJobs(r, who)
+	jobs, err := ownedJobs(r, who, s.cfg.Service.Job)
 	for _, job := range jobs {
 		err = cmp.Or(err, who.MayUse(job))
 	}
@@ -81,7 +85,7 @@ func insideJob(s *Server, r *http.Request, who api.Token) error {
 }
 
 // ownedJobs returns the jobs that a request names, directly or through a task. It fails if any job is outside the token's projects.
-func (s *Server) ownedJobs(r *http.Request, who api.Token) (jobs []api.Job, err error) {
+func ownedJobs(r *http.Request, who api.Token, find func(context.Context, string) (api.Job, error)) (jobs []api.Job, err error) {
 	for name := range strings.SplitSeq(cmp.Or(pathName(r), r.URL.Query().Get("name")), ",") {
 		if len(jobs) == maxNames {
 			return nil, api.Errorf(api.BadQuery, "a request can name at most %d jobs or tasks", maxNames)
@@ -93,7 +97,7 @@ func (s *Server) ownedJobs(r *http.Request, who api.Token) (jobs []api.Job, err 
 			}
 			name = id.Job
 		}
-		job, err := s.cfg.Service.Job(r.Context(), name)
+		job, err := find(r.Context(), name)
 		if err != nil {
 			return nil, err
 		}

@@ -208,7 +208,11 @@ func escapeSegment(name string) string {
 // send sends a request for this route. The caller must close the body of the response.
 func (rt route) send(ctx context.Context, c *Client, q request) (*http.Response, error) {
 	q.method, q.path = rt.method, rt.url(q.name, q.query)
-	return c.do(ctx, q)
+	res, err := c.do(ctx, q)
+	if err == nil {
+		c.noteDurability(rt, res.Header)
+	}
+	return res, err
 }
 
 // call sends a request for this route and decodes the JSON response.

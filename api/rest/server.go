@@ -17,6 +17,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/consistency"
 	"github.com/exitae337/orchestergo/api/dashboard"
 	"github.com/exitae337/orchestergo/api/internal/redact"
 )
@@ -123,6 +124,8 @@ func (s *Server) HTTP() *http.Server {
 // ServeHTTP implements http.Handler. If a handler panics, ServeHTTP responds with status 500.
 func (s *Server) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	w, start := &response{ResponseWriter: rw}, time.Now()
+	w.report.WantsLookups = !isRead(r.Method) || r.Header.Get(headerConsistency) != consistencyLocal
+	r = r.WithContext(consistency.WithReport(r.Context(), &w.report))
 	record := &auditRecord{}
 	defer func() { s.logRequest(w, r, record, time.Since(start)) }() // also if the response is aborted
 	defer func() {
@@ -211,7 +214,7 @@ func (s *Server) serve(methods []route, w http.ResponseWriter, r *http.Request) 
 		}
 		w.(*response).route = rt.path
 		if slices.Contains(serves, r.Method) {
-			if err := s.permit(rt, r); err != nil {
+			if err := s.lookUpAndPermit(rt, r); err != nil {
 				return err
 			}
 			if err := checkRequest(r, rt.queryNames()); err != nil {

@@ -75,7 +75,8 @@ func setETag(w http.ResponseWriter, job api.Job) {
 // 200 for an existing job.
 func writeWritten(w http.ResponseWriter, wr api.Written) error {
 	h, status := w.Header(), http.StatusOK
-	h.Set(headerDurable, fmt.Sprintf("%d/%d", wr.Disks, wr.Wanted))
+	stored := api.Durability{Disks: wr.Disks, Wanted: wr.Wanted}
+	setDurability(h, stored)
 	setETag(w, wr.Job)
 	if wr.Existed {
 		h.Set(headerExisted, "true")
@@ -91,16 +92,23 @@ func writeWritten(w http.ResponseWriter, wr api.Written) error {
 		status = http.StatusCreated
 	}
 	if !wr.Durable() {
-		h.Set("Warning",
-			fmt.Sprintf(`199 orch "stored on %d of %d disks so far; the change is lost if these disks fail before it is replicated"`,
-				wr.Disks, wr.Wanted))
-		wr.Job.Durability = &api.Durability{Disks: wr.Disks, Wanted: wr.Wanted}
+		wr.Job.Durability = &stored
 		status = http.StatusAccepted
 	}
 	if wr.DataWarning != "" {
 		h.Add("Warning", dataWarningPrefix+strconv.QuoteToASCII(wr.DataWarning))
 	}
 	return writeJSON(w, status, wr.Job)
+}
+
+// setDurability sets the headers that say how safely a write is stored.
+func setDurability(h http.Header, stored api.Durability) {
+	h.Set(headerDurable, fmt.Sprintf("%d/%d", stored.Disks, stored.Wanted))
+	if stored.Disks < stored.Wanted {
+		h.Set("Warning",
+			fmt.Sprintf(`199 orch "stored on %d of %d disks so far; the change is lost if these disks fail before it is replicated"`,
+				stored.Disks, stored.Wanted))
+	}
 }
 
 // getWritten parses the headers set by writeWritten. Without a valid Orch-Durable header, the write is reported as not durable.

@@ -33,6 +33,9 @@ type Config struct {
 	// Awaiting returns the peers that should get these records of this node at once, even if the others get them through the tree. It is
 	// called without a lock held, and the Replica owns the result. Default: none.
 	Awaiting func([]gossip.Record) []peer.ID
+	// Rank returns this node and the peers that serve lookups, in the order in which they are the arbiters of a topic. It is called
+	// without a lock held, and the Replica owns the result. Default: only this node.
+	Rank func(topic string) []peer.ID
 	// Admits reports whether this node may sync with a peer. boot is "" until the peer has sent its hello.
 	// Default: all peers are admitted.
 	Admits func(id peer.ID, boot string) bool
@@ -79,6 +82,9 @@ func (c *Config) defaults() {
 	}
 	if c.Awaiting == nil {
 		c.Awaiting = func([]gossip.Record) []peer.ID { return nil }
+	}
+	if c.Rank == nil {
+		c.Rank = func(string) []peer.ID { return []peer.ID{c.Host.ID()} }
 	}
 	if c.Members == nil {
 		c.Members = func() []gossip.Member { return nil }

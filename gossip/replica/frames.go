@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
@@ -28,7 +29,30 @@ type pushReply struct {
 	Error    string          `json:"error,omitempty"`
 }
 
-// frameLimits limit the frames of the sync and the push protocol.
+// lookupRequest compares a topic with one of its arbiters, or delivers records to it afterwards. The response is a lookupReply.
+type lookupRequest struct {
+	Boot     string          `json:"boot"`
+	Topic    gossip.Topic    `json:"topic"`
+	Records  []gossip.Record `json:"records,omitempty"`  // merged first
+	Versions []uint64        `json:"versions,omitempty"` // of the sender's records
+	Sum      *uint64         `json:"sum,omitempty"`      // replaces Versions in a large topic
+	Wait     time.Duration   `json:"wait,omitempty"`     // for the topic's lock; 0 ignores it
+	Lock     string          `json:"lock,omitempty"`     // take the lock under this ID, or release it in a delivery
+	Delivery bool            `json:"delivery,omitempty"` // compare nothing
+}
+
+// lookupReply says how the arbiter's records differ from those of a lookupRequest.
+type lookupReply struct {
+	Rank      int             `json:"rank,omitempty"`      // the arbiter's place in its own order of the nodes
+	Locked    bool            `json:"locked,omitempty"`    // another writer held the lock for the whole wait
+	Differs   bool            `json:"differs,omitempty"`   // the sums differ
+	Records   []gossip.Record `json:"records,omitempty"`   // whose versions the sender did not list
+	Truncated bool            `json:"truncated,omitempty"` // there are more such records than fit into a frame
+	Lacking   []uint64        `json:"lacking,omitempty"`   // the listed versions that the arbiter does not have
+	Error     string          `json:"error,omitempty"`
+}
+
+// frameLimits limit the frames of all three protocols.
 var frameLimits = wire.Limits{Bytes: wire.MaxFrame, Elements: 1 << 16}
 
 // decodeFrame decodes a frame into v. It ignores unknown fields, so that a later release can add

@@ -69,11 +69,40 @@ type Ack struct {
 // newer versions. Then Ack says how far it got, and the records go on spreading. The errors are
 // those of Put. With ErrUnsaved the Ack is valid too, and counts the disks of the other nodes.
 func (r *Replica) Replicate(ctx context.Context, disks int, recs ...gossip.Record) (Ack, error) {
+	return r.ReplicateLocked(ctx, Lock{}, disks, recs...)
+}
+
+// A Lock is the lookup that precedes a write. The zero value stands for a write without one.
+type Lock struct {
+	*Lookup
+	// Exclusive says that all writers of the topic take its lock, so that later versions are successors of the write and not its rivals.
+	Exclusive bool
+}
+
+// IsValid reports whether the lock was taken, and has not expired since.
+func (l Lock) IsValid() bool { return l.Lookup != nil && !l.Expired() }
+
+// rivals returns those of a peer's greater records that undo the write of recs. The next holder of the lock can be quicker to
+// reach a disk, but never reuses a version number.
+func (l Lock) rivals(recs, greater []gossip.Record) []gossip.Record {
+	if !l.Exclusive {
+		return greater
+	}
+	return slices.DeleteFunc(greater, func(theirs gossip.Record) bool {
+		return !slices.ContainsFunc(recs, func(ours gossip.Record) bool {
+			return ours.Key == theirs.Key && ours.Stamp.Major == theirs.Stamp.Major && ours.Stamp.Minor >= theirs.Stamp.Minor
+		})
+	})
+}
+
+// ReplicateLocked is like Replicate, and releases the lock before it waits for any disk. It keeps the lock if nothing was written.
+func (r *Replica) ReplicateLocked(ctx context.Context, lock Lock, disks int, recs ...gossip.Record) (Ack, error) {
 	wait, err := r.write(recs)
 	if err != nil {
 		return Ack{}, err
 	}
-	return r.awaitDisks(ctx, disks, recs, wait)
+	lock.End(recs...)
+	return r.awaitDisks(ctx, lock, disks, recs, wait)
 }
 
 // CountDisks is like Replicate for records that are in the table already: it pushes those under keys
@@ -87,7 +116,13 @@ func (r *Replica) CountDisks(ctx context.Context, disks int, keys ...string) (Ac
 		}
 		recs = append(recs, rec)
 	}
-	return r.awaitDisks(ctx, disks, recs, r.store.Flush)
+	return r.CountDisksLocked(ctx, Lock{}, disks, recs...)
+}
+
+// CountDisksLocked is like CountDisks for records that were read under a lock, which it releases first.
+func (r *Replica) CountDisksLocked(ctx context.Context, lock Lock, disks int, recs ...gossip.Record) (Ack, error) {
+	lock.End()
+	return r.awaitDisks(ctx, lock, disks, recs, r.store.Flush)
 }
 
 // Flush waits until all that the table has now is on this node's disk.
@@ -96,7 +131,9 @@ func (r *Replica) Flush(ctx context.Context) error { return r.store.Flush(ctx) }
 // awaitDisks pushes records of the table to other nodes until they are on the given number of
 // disks. wait returns when they are on this node's disk. At first only as many peers as needed are
 // asked to write them at once. Another one is asked for each that fails, and more if they are slow.
-func (r *Replica) awaitDisks(ctx context.Context, disks int, recs []gossip.Record, wait func(context.Context) error) (Ack, error) {
+func (r *Replica) awaitDisks(
+	ctx context.Context, lock Lock, disks int, recs []gossip.Record, wait func(context.Context) error,
+) (Ack, error) {
 	peers := r.alive()
 	results := make(chan pushResult, len(peers))
 	pending := 0
@@ -123,13 +160,14 @@ func (r *Replica) awaitDisks(ctx context.Context, disks int, recs []gossip.Recor
 		ack.Disks = 0
 		ask(1)
 	} else if errors.Is(own, context.DeadlineExceeded) {
-		return ackWithLateDisk(results, wait), unsavedError{own}
+		return ackWithLateDisk(lock, recs, results, wait), unsavedError{own}
 	} else if own != nil {
 		return Ack{}, own
 	}
 	for ack.Disks < disks && pending > 0 && len(ack.Greater) == 0 {
 		select {
 		case res := <-results:
+			res.greater = lock.rivals(recs, res.greater)
 			pending, ack.Greater = pending-1, res.greater
 			if res.err != nil {
 				ask(1)
@@ -149,10 +187,11 @@ func (r *Replica) awaitDisks(ctx context.Context, disks int, recs []gossip.Recor
 
 // ackWithLateDisk returns the result of a write whose deadline this node's disk has missed. The peers
 // that have answered meanwhile count, as with a full disk.
-func ackWithLateDisk(results <-chan pushResult, wait func(context.Context) error) Ack {
+func ackWithLateDisk(lock Lock, recs []gossip.Record, results <-chan pushResult, wait func(context.Context) error) Ack {
 	ack := Ack{AwaitOwnDisk: wait}
 	for range len(results) {
 		res := <-results
+		res.greater = lock.rivals(recs, res.greater)
 		ack.Greater = append(ack.Greater, res.greater...)
 		if res.err == nil && len(res.greater) == 0 {
 			ack.Disks++

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -19,11 +20,12 @@ import (
 
 // Protocols that a Replica serves on its libp2p host.
 const (
-	SyncProtocol protocol.ID = "/orch/sync/1"
-	PushProtocol protocol.ID = "/orch/push/1"
+	SyncProtocol   protocol.ID = "/orch/sync/1"
+	PushProtocol   protocol.ID = "/orch/push/1"
+	LookupProtocol protocol.ID = "/orch/lookup/1"
 )
 
-// Replica is a node's copy of the table: the Table, its file, and the two protocols that keep it
+// Replica is a node's copy of the table: the Table, its file, and the protocols that keep it
 // equal to the copies of the other nodes.
 type Replica struct {
 	cfg    Config
@@ -31,6 +33,10 @@ type Replica struct {
 	store  *Store
 	log    logrus.FieldLogger
 	pushes *p2p.Client
+
+	lookups   *p2p.Client
+	locks     topicLocks
+	lockCount atomic.Uint64 // numbers the locks that this node requests
 
 	mu            sync.Mutex // guards the fields up to peersMu; keeps commits and events in the order of the changes
 	table         *gossip.Table
@@ -67,12 +73,17 @@ type replicaPeer struct {
 	pushQueue  chan struct{} // held by each push in progress or waiting for a slot
 	outbox     outbox
 	dueChanged chan struct{} // signals that outbox.due has moved earlier
+
+	lookupSlots   chan struct{} // held by each lookup in progress
+	deliverySlots chan struct{} // held by each message that follows a lookup
+	overdue       atomic.Int32  // how many replies to lookups are late
 }
 
 type replicaEvent struct {
 	changed    []gossip.Record
 	dropped    []string
 	quarantine *Quarantine
+	delivered  chan struct{} // closed after the callbacks; may be nil
 }
 
 // New opens the data file and reads the table. It sends and writes nothing before Run. If
@@ -90,6 +101,7 @@ func New(cfg Config) (*Replica, error) {
 	store.beforeWrite = cfg.BeforeWrite
 	r := &Replica{
 		cfg: cfg, self: cfg.Host.ID(), store: store, log: cfg.Log, pushes: p2p.NewClient(cfg.Host, PushProtocol, frameLimits),
+		lookups:        p2p.NewClient(cfg.Host, LookupProtocol, frameLimits),
 		table:          gossip.NewTable(cfg.Rules),
 		savedMeta:      meta,
 		peers:          make(map[peer.ID]*replicaPeer),
@@ -127,6 +139,7 @@ func (r *Replica) Run(ctx context.Context) error {
 	server := p2p.NewServer(r.cfg.Host, r.log)
 	server.Handle(SyncProtocol, r.handler(maxSyncs, maxSyncsPerPeer, syncTimeout, r.serveSync))
 	server.Handle(PushProtocol, r.handler(maxPushes, maxPushesPerPeer, pushTimeout, r.servePush))
+	server.Handle(LookupProtocol, r.handler(maxLookups, maxLookupsPerPeer, pushTimeout, r.serveLookup))
 	r.cfg.Host.Network().Notify(note)
 	for _, p := range r.cfg.Host.Network().Peers() {
 		r.startFirstSync(p)
@@ -170,6 +183,9 @@ func (r *Replica) peer(id peer.ID) *replicaPeer {
 			pushSlots:  make(chan struct{}, pushSlotsPerPeer),
 			pushQueue:  make(chan struct{}, pushQueuePerPeer),
 			dueChanged: make(chan struct{}, 1),
+
+			lookupSlots:   make(chan struct{}, lookupSlotsPerPeer),
+			deliverySlots: make(chan struct{}, lookupSlotsPerPeer),
 		}
 		r.peers[id] = p
 	}

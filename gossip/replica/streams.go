@@ -11,9 +11,10 @@ import (
 // Limits of what peers can make this node do at once. A frame takes up to wire.MaxFrame of memory
 // while it is received, and several times as much while it is decoded and merged.
 const (
-	maxSyncs, maxSyncsPerPeer   = 64, 2
-	maxPushes, maxPushesPerPeer = 256, 16
-	maxMerges                   = 4
+	maxSyncs, maxSyncsPerPeer     = 64, 2
+	maxPushes, maxPushesPerPeer   = 256, 16
+	maxLookups, maxLookupsPerPeer = 512, 64
+	maxMerges                     = 4
 	// maxBacklog is how many bytes of records may wait here for the disk or for OnChange. Above it,
 	// incoming frames have to wait.
 	maxBacklog = 16 << 20
@@ -25,7 +26,7 @@ func (r *Replica) handler(all, each int, timeout time.Duration, answer func(cont
 	busy := fmt.Sprintf("busy: too many concurrent streams (limit: %d per peer, %d in total): try again", each, all)
 	return p2p.Handler{
 		Streams: p2p.NewStreamLimit(all, each), Limits: frameLimits, Timeout: timeout, Serve: answer,
-		Refusal: pushReply{Busy: true, Error: busy}, RefusalStreams: r.refusalStreams, // a sync reads the Error of the same frame
+		Refusal: pushReply{Busy: true, Error: busy}, RefusalStreams: r.refusalStreams, // the other protocols read only its Error
 	}
 }
 

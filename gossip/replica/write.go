@@ -111,6 +111,25 @@ func (r *Replica) runCallbacks(e replicaEvent) {
 	if r.cfg.OnChange != nil && (len(e.changed) > 0 || len(e.dropped) > 0) {
 		r.cfg.OnChange(e.changed, e.dropped)
 	}
+	if e.delivered != nil {
+		close(e.delivered)
+	}
+}
+
+// awaitCallbacks waits until OnChange has seen all changes so far. It returns false if ctx ends first.
+func (r *Replica) awaitCallbacks(ctx context.Context) bool {
+	delivered := make(chan struct{})
+	r.mu.Lock()
+	r.queueEvent(replicaEvent{delivered: delivered})
+	r.mu.Unlock()
+	r.deliverEvents()
+
+	select {
+	case <-delivered:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
 // ReceiveAsync merges records that a peer sent in a message of another protocol. It does not wait for the disk, but later writes reach the

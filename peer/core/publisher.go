@@ -203,7 +203,7 @@ const (
 
 // Tags returns the tags that this node gossips about itself: its name, state, drivers, free resources and the like.
 func (p *Publisher) Tags() map[string]string {
-	const featureLevel = "3" // see world.TagFeatureLevel
+	const featureLevel = "4" // see world.TagFeatureLevel
 
 	drivers, faults := p.driverStatus()
 	free, tasks := p.ledger.usage()

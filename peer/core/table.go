@@ -74,11 +74,39 @@ func (t *Table) applyRecord(rec gossip.Record, now time.Time) {
 	if endsIncarnation(before.Job, after.Job) {
 		t.slotsStale = true
 	}
+	if t.isDuplicate(before.Job, after.Job) {
+		after.Job.IsDuplicate = true // the job has just been decoded, so no snapshot has it yet
+	}
 
 	t.listener.recordApplied(rec.Key, before, after)
 	if t.cfg.Changed != nil {
 		t.cfg.Changed(Changed{Key: rec.Key, Before: before, After: after, Written: time.UnixMilli(rec.Time), Now: now})
 	}
+}
+
+// isDuplicate reports whether a retried request has created the next job, although the old one had run or was removed. Both may be nil.
+func (t *Table) isDuplicate(old, next *record.Job) bool {
+	if old == nil || next == nil || next.Removed {
+		return false
+	}
+	if old.Incarnation() == next.Incarnation() {
+		return old.IsDuplicate
+	}
+	if !next.Repeats(old) {
+		return false
+	}
+
+	writer := t.cfg.Cluster.Newest()[string(record.WriterID(next.Stamp))]
+	if !world.OrdersRequests(writer.Tags) {
+		return false
+	}
+
+	for key, task := range t.index.Slots.Get(old.Spec.Name) {
+		if old.Lifecycle().Batch && key.Incarnation == old.Incarnation() && task.Accepted() {
+			return true
+		}
+	}
+	return old.Removed
 }
 
 // endsIncarnation reports whether a change removes or recreates a job. Both records may be nil.

@@ -40,7 +40,7 @@ func (a *Agent) serve(s api.Service) rest.DialFunc {
 	local := memnet.New(0).Node(a.node.Name)
 	l, err := local.Listen(7070)
 	testkit.Must(c.T, err)
-	server := rest.NewServer(rest.Config{Service: s, View: a.View, Revision: a.Revision, Log: c.logger()}).HTTP()
+	server := rest.NewServer(rest.Config{Service: s, View: a.View, Revision: a.Revision, Tokens: a.TokenOf, Log: c.logger()}).HTTP()
 	go func() { _ = server.Serve(l) }() // it fails only when it is closed
 	go func() {
 		<-a.done

@@ -68,6 +68,7 @@ func newNode(l *Lab, name string, base int, offers api.Resources) (*Node, error)
 	if err != nil {
 		return nil, fmt.Errorf("create %s: %w", name, err)
 	}
+	n.client.ReadLocally() // the lab measures what each node knows, and must not change that by asking
 	return n, nil
 }
 

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/consistency"
 )
 
 // ownershipLifetime is how long a Reader remembers whose a job is. A stream must notice that a job has changed its project.
@@ -38,7 +39,8 @@ type Reader struct {
 
 // NewReader returns the Reader for a token. The key is for hashes, and must be secret and the same on all nodes.
 func NewReader(ctx context.Context, service api.Service, who api.Token, key string) *Reader {
-	return &Reader{who: who, key: key, find: func(name string) (api.Job, error) { return service.Job(ctx, name) }}
+	find := func(name string) (api.Job, error) { return consistency.JobOrRemoved(ctx, service, who, name) }
+	return &Reader{who: who, key: key, find: find}
 }
 
 // A subject is the job or project that a part of a response is about. The zero value belongs to admins only.

@@ -119,7 +119,7 @@ func sortRank(kind api.AlertKind) int {
 		api.AlertDataLeft, api.AlertCopyBlocked, api.AlertMoveStuck, api.AlertFailedOver, api.AlertDataNotCopied, api.AlertSecondWriter:
 		return 1
 	case api.AlertTaskUnserved, api.AlertTaskUnhealthy, api.AlertTaskCrashing, api.AlertUpdateStuck, api.AlertRolledBack,
-		api.AlertChangeLost, api.AlertTaskMisplaced, api.AlertNotApart,
+		api.AlertChangeLost, api.AlertCreatedTwice, api.AlertTaskMisplaced, api.AlertNotApart,
 		api.AlertRunFailed, api.AlertRunMissed, api.AlertImageMissing, api.AlertCertificateMissing, api.AlertCertificateLate,
 		api.AlertCertificateStaging, api.AlertConnectionsRefused, api.AlertBetweenReleases, api.AlertCanaryWaiting,
 		api.AlertServiceDown, api.AlertDomainFailing, api.AlertDomainLocked, api.AlertTaskTwice, api.AlertRunSlow,

@@ -48,7 +48,7 @@ func newEvent(alert api.Alert, name string, at int64) Event {
 	return Event{Alert: alert, Key: record.DismissalKey{Kind: alert.Kind, Name: name}, At: at}
 }
 
-// jobEvents returns the events of one job: a rollback, a lost change, a failed run and a missed run.
+// jobEvents returns the events of one job: a rollback, a lost change, a second creation, a failed run and a missed run.
 func jobEvents(w *world.World, job *record.Job) (out []Event) {
 	name := job.Spec.Name
 	if job.Rollback != nil && !deploys.Of(w, job.Spec.Project()).HasConfirmed(job) {
@@ -61,6 +61,12 @@ func jobEvents(w *world.World, job *record.Job) (out []Event) {
 		message := reason.New(reason.ChangeLost, lost.Version(), name, w.Index.WriterName(lost.Stamp))
 		alert := newJobAlert(api.AlertChangeLost, job, lost.UpdatedAt, message, reason.RunHistory)
 		out = append(out, newEvent(alert, name, job.UpdatedAt.UnixMilli()))
+	}
+
+	if job.IsDuplicate {
+		createdAt := time.UnixMilli(job.Incarnation())
+		alert := newJobAlert(api.AlertCreatedTwice, job, createdAt, reason.New(reason.CreatedTwice, name), reason.RunTasks)
+		out = append(out, newEvent(alert, name, job.Incarnation()))
 	}
 
 	if !isScheduledOrAtMostOnce(job) {

@@ -56,7 +56,7 @@ func isQuiet(w *world.World, job *record.Job) bool {
 	if job.Lifecycle().Global || job.Lifecycle().Scheduled || !job.Spec.Autoscale.IsZero() {
 		return false
 	}
-	if job.HasCanaries() || job.Rollback != nil || lostChange(w, job) != nil {
+	if job.HasCanaries() || job.Rollback != nil || job.IsDuplicate || lostChange(w, job) != nil {
 		return false
 	}
 

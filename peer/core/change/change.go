@@ -20,6 +20,8 @@ type Change struct {
 	By *api.Token
 	// CanQueryRegistry says that the caller can look up an image in its registry, so that [Editor.Next] may return [AskRegistry].
 	CanQueryRegistry bool
+	// IsAutomatic says that a node makes the change by itself, such as a rollback. It is not ordered with requests.
+	IsAutomatic bool
 	// DryRun says that the result will not be stored.
 	DryRun bool
 	// Digest is the digest that the registry has for the job's image, or "" if it was not asked or did not respond.
@@ -47,6 +49,9 @@ func newChange(operation, name string, options api.WriteOptions, body any) Chang
 	}
 	return ch
 }
+
+// Reads returns the topics on which the change depends, besides the job's own.
+func (ch Change) Reads() []gossip.Topic { return record.TopicsUsedBy(ch.spec) }
 
 // withEdit makes ch modify an existing job through the edit callback. The callback receives a copy of the job, already
 // numbered as the next version, and reports whether it changed anything.
@@ -121,6 +126,8 @@ func (e *Editor) Next(ch Change, now time.Time) (*record.Job, error) {
 	// Record which request and which token wrote this version.
 	if ch.Options.Key != "" {
 		next.Keys = record.WithKey(next.Keys, ch.key)
+	} else {
+		next.MarkKeylessCreation()
 	}
 	sign(next, ch.By)
 	recordTokenLimits(next, ch, old)

@@ -43,6 +43,7 @@ const (
 const (
 	NoNodeMatches    Code = "no node meets the constraints of job %s, so task %s cannot be replaced if it or its node fails"
 	ChangeLost       Code = "version %d of job %s, written through %s, was overwritten by a concurrent change"
+	CreatedTwice     Code = "job %s was created again by a retried request, on a node that had missed the first one: its tasks may run twice"
 	UpdateRolledBack Code = "the update of job %s to version %d failed and was rolled back"
 	RunFailed        Code = "the run of job %s started at %s failed"
 	RunOverdue       Code = "the run of job %s scheduled for %s has not started"

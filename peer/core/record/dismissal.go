@@ -56,7 +56,7 @@ func ParseDismissalKey(key string) (DismissalKey, error) {
 // hasValidSubject reports whether the key has a well-formed job name, volume name or node ID, as its kind requires.
 func (k DismissalKey) hasValidSubject() bool {
 	switch k.Kind {
-	case api.AlertRolledBack, api.AlertRunFailed, api.AlertRunMissed, api.AlertDataLeft, api.AlertChangeLost:
+	case api.AlertRolledBack, api.AlertRunFailed, api.AlertRunMissed, api.AlertDataLeft, api.AlertChangeLost, api.AlertCreatedTwice:
 		return api.ValidJobName(k.Name)
 	case api.AlertDataSetAside, api.AlertFailedOver:
 		return api.ValidVolumeName(k.Name)

@@ -72,6 +72,10 @@ type Job struct {
 	// with the same stamp can want different slots. See [Job.Replicas].
 	Count *Count `json:"-"`
 
+	// IsDuplicate says that a retried request has run the job again or undone its removal. Only a node that had the earlier incarnation
+	// knows that, and sets it.
+	IsDuplicate bool `json:"-"`
+
 	Schedule  Schedule  `json:"-"` // the parsed Spec.Schedule, if there is one
 	NextRunAt time.Time `json:"-"` // when the next scheduled run should begin; zero without a schedule
 }

@@ -63,6 +63,24 @@ func (j *Job) hasRequestKey() bool {
 	return !strings.HasPrefix(last, SignaturePrefix) && !strings.HasPrefix(last, ConfinementPrefix)
 }
 
+// MarkKeylessCreation adds a key of its own to a first version whose request had none. Otherwise its latest key would be one that it
+// has inherited, and [Job.Repeats] would take it for a retry of that request.
+func (j *Job) MarkKeylessCreation() {
+	if j.Version() == 1 && j.hasRequestKey() {
+		unique := SignatureOf(j.Stamp, "").Key
+		j.Keys = WithKey(j.Keys, NewUsedKey(unique, "create", j.Spec.Name, nil))
+	}
+}
+
+// Repeats reports whether this job was created by a request that had already taken effect on an earlier incarnation, which may be nil.
+// Versions up to 0.8.0 do not call [Job.MarkKeylessCreation], so the result says nothing about the jobs that they write.
+func (j *Job) Repeats(earlier *Job) bool {
+	if earlier == nil || earlier.Incarnation() == j.Incarnation() {
+		return false
+	}
+	return j.Version() == 1 && j.hasRequestKey() && earlier.hasLatestKeyOf(j)
+}
+
 // SignaturePrefix begins the Key of the entry in Job.Keys that names the token with which the version was written. It cannot be
 // mistaken for the digest of an idempotency key, which is hexadecimal.
 const SignaturePrefix = "by "

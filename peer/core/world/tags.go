@@ -23,7 +23,7 @@ const (
 	TagTasks        = "t" // the number of tasks
 	TagZone         = "z"
 	TagReadsFormat  = "r"  // the newest format of a job's record that the node reads
-	TagFeatureLevel = "k"  // "1" if the node keeps diverged data, as version 0.3.0 does not; "2" if it also moves by volume; "3" anonymous ones too
+	TagFeatureLevel = "k"  // "1" if the node keeps diverged data; "2" if it moves by volume; "3" anonymous ones too; "4" if it orders requests
 	TagTableLost    = "l"  // "1" while the node's table is lost
 	TagStale        = "o"  // "1" while the node's view is not current
 	TagDisk         = "df" // the disk with the data directory, see EncodeDisk
@@ -79,10 +79,15 @@ func featureLevel(tags map[string]string) int {
 		return 1
 	case "2":
 		return 2
-	default:
+	case "3":
 		return 3
+	default:
+		return 4
 	}
 }
+
+// OrdersRequests reports whether a node with these tags takes part in ordering the requests for a name, as 0.9.0 and later do.
+func OrdersRequests(tags map[string]string) bool { return featureLevel(tags) >= 4 }
 
 // DetectsSilence reports whether a node with these tags detects unresponsive nodes, and takes its tasks back from
 // spares. Both features were added in 0.6.0, which gossips feature level 3 in [TagFeatureLevel].

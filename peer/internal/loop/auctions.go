@@ -127,6 +127,7 @@ func (l *Loop) serveRelease(ctx context.Context, req rpc.ReleaseRequest) (rpc.Em
 // until that function has finished.
 func (l *Loop) beginRewrite(c *core.Core, rewrite action.Rewrite) func(context.Context) {
 	jobChange := change.Of(rewrite)
+	jobChange.IsAutomatic = true
 	releaseJob := c.Auctioneer.HoldJob(jobChange.Name)
 	return func(ctx context.Context) {
 		if _, err := l.state.WriteJob(ctx, jobChange); err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/deploys"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 var _ api.Deployer = (*Requests)(nil) // the server of the API looks for it
@@ -126,7 +127,12 @@ func (rq *Requests) editProject(ctx context.Context, project string, change func
 	if !api.ValidProjectName(project) {
 		return api.Errorf(api.Invalid, "invalid project name %.80q", project)
 	}
-	_, err := rq.state.WriteRecords(ctx, "project "+project, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+
+	lock, err := rq.state.LockTopic(ctx, record.ProjectTopic(project))
+	if err != nil {
+		return err
+	}
+	_, err = rq.state.WriteLocked(ctx, lock, "project "+project, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		if err := c.Phase.CheckReady(); err != nil {
 			return nil, err
 		}

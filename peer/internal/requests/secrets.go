@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/rights"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 // Secrets lists the secrets, see api.Service.
@@ -42,14 +43,24 @@ func (rq *Requests) SetSecret(ctx context.Context, name string, value []byte) er
 	if err := rq.checkValue(ctx, name, value); err != nil {
 		return err
 	}
+
+	lock, err := rq.state.LockTopic(ctx, record.SecretTopic(name, ""))
+	if err != nil {
+		return err
+	}
 	refusal := rq.state.May(ctx, (*rights.Cluster).CheckSetSecret, name)
-	_, err := rq.state.WriteRecord(ctx, "secret "+name, func(c *core.Core, now time.Time) (*gossip.Record, error) {
+	written, err := rq.state.WriteLocked(ctx, lock, "secret "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		r, err := c.Editor().SetSecret(name, rq.seal(c, name, value), now)
 		if r != nil && refusal != nil { // the same value again feeds nobody, and each deploy sends it
 			return nil, refusal
 		}
-		return r, err
+		return state.AsList(r, err)
 	})
+
+	// A client that was warned sends the value again to learn whether it is safe by now.
+	if err == nil && len(written) == 0 {
+		rq.state.ReportDisks(ctx, record.SecretKey(name))
+	}
 	return err
 }
 
@@ -58,9 +69,14 @@ func (rq *Requests) SendValue(ctx context.Context, name string, value []byte, o 
 	if err := cmp.Or(checkSender(api.CallerOf(ctx), o.Project, name), rq.checkValue(ctx, name, value)); err != nil {
 		return api.DeployedValue{}, err
 	}
+
+	lock, err := rq.state.LockTopic(ctx, record.SecretTopic(name, o.Project))
+	if err != nil {
+		return api.DeployedValue{}, err
+	}
 	refusal := rq.state.May(ctx, (*rights.Cluster).CheckSetSecret, name)
 	key := record.DeployedKey{Project: o.Project, Secret: name}
-	_, err := rq.state.WriteRecords(ctx, "secret "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+	_, err = rq.state.WriteLocked(ctx, lock, "secret "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		e, sealed := c.Editor(), rq.seal(c, name, value)
 		key.Version = sealed.Version
 		isCurrent := key.Version == e.Index.Secret(name).Version()
@@ -123,6 +139,15 @@ func (rq *Requests) seal(c *core.Core, name string, value []byte) record.SealedV
 
 // RemoveSecret removes a secret that no job uses, see api.Service.
 func (rq *Requests) RemoveSecret(ctx context.Context, name string) (api.Secret, error) {
+	if err := api.CheckSecretName(name); err != nil {
+		return api.Secret{}, api.Errorf(api.SecretNotFound, "%s", err)
+	}
+	lock, err := rq.state.LockTopic(ctx, record.SecretTopic(name, ""))
+	if err != nil {
+		return api.Secret{}, err
+	}
+	defer lock.End()
+
 	was, err := rq.Secret(ctx, name)
 	if err != nil {
 		return was, err
@@ -130,7 +155,7 @@ func (rq *Requests) RemoveSecret(ctx context.Context, name string) (api.Secret, 
 	if err := rq.state.May(ctx, (*rights.Cluster).CheckSecretOwner, name); err != nil {
 		return api.Secret{}, err
 	}
-	_, err = rq.state.WriteRecords(ctx, "secret "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+	_, err = rq.state.WriteLocked(ctx, lock, "secret "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		gone, err := c.Editor().RemoveSecret(name, now)
 		if err != nil {
 			return nil, err

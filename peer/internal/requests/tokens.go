@@ -9,7 +9,9 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/internal/state"
 )
 
 // TokenOf returns the token for the API that has this value. It returns false if there is none that works now. It does
@@ -40,8 +42,13 @@ func (rq *Requests) CreateToken(ctx context.Context, r api.TokenRequest) (api.Ne
 	}
 	value := api.TokenPrefix + rand.Text() + "-" + issuer.Fingerprint()
 	hash := sha256.Sum256([]byte(value))
-	_, err = rq.state.WriteRecord(ctx, "token "+r.Name, func(c *core.Core, now time.Time) (*gossip.Record, error) {
-		return c.Editor().CreateToken(r, hash, now)
+
+	lock, err := rq.state.LockTopic(ctx, record.TokensTopic())
+	if err != nil {
+		return api.NewToken{}, err
+	}
+	_, err = rq.state.WriteLocked(ctx, lock, "token "+r.Name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		return state.AsList(c.Editor().CreateToken(r, hash, now))
 	})
 	if err != nil {
 		return api.NewToken{}, err
@@ -55,13 +62,17 @@ func (rq *Requests) CreateToken(ctx context.Context, r api.TokenRequest) (api.Ne
 
 // RemoveToken removes a token for the API, see api.Service.
 func (rq *Requests) RemoveToken(ctx context.Context, name string) (was api.Token, err error) {
-	_, err = rq.state.WriteRecord(ctx, "token "+name, func(c *core.Core, now time.Time) (*gossip.Record, error) {
+	lock, err := rq.state.LockTopic(ctx, record.TokensTopic())
+	if err != nil {
+		return was, err
+	}
+	_, err = rq.state.WriteLocked(ctx, lock, "token "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		for _, t := range status.Tokens(c.World(now)) {
 			if t.Name == name {
 				was = t
 			}
 		}
-		return c.Editor().RemoveToken(name, now)
+		return state.AsList(c.Editor().RemoveToken(name, now))
 	})
 	return was, err
 }

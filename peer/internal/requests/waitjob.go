@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -13,42 +14,96 @@ import (
 // while it starts, and each check goes over all of its tasks.
 const waitPerTen = time.Millisecond
 
+// failedWait is how long a wait lasts if its job has already failed for good. Older clients repeat such a wait at once, without end.
+const failedWait = time.Second
+
 // WaitJob waits until a job has reached the goal, see api.Service.
-func (rq *Requests) WaitJob(ctx context.Context, name string, goal api.Goal) (job api.Job, reached bool, err error) {
-	known, failed := "", true
-	job = api.NewJob() // if the job is gone before it was seen, only its name is known
-	job.Name = name
-	for {
+//
+// It waits in this node's own view, and only then compares that view with the job's arbiters. One round trip thus corrects a stale
+// result, and makes a correct one visible at all nodes.
+func (rq *Requests) WaitJob(ctx context.Context, name string, goal api.Goal) (api.Job, bool, error) {
+	w := jobWait{goal: goal, job: api.NewJob()} // if the job is gone before it was seen, only its name is known
+	w.job.Name = name
+	began := time.Now()
+
+	known := ""
+	for isFirst := true; ; isFirst = false {
 		known = rq.Revision(ctx, name, known)
-		fresh, there := rq.state.FindJob(name)
-		if there {
-			job = fresh
+		w = rq.checkWait(ctx, w)
+		if w.isOver() || w.timedOut {
+			w = rq.confirmWait(ctx, w)
 		}
+
+		pause := time.Duration(w.job.Replicas/10) * waitPerTen
 		switch {
-		case !there && goal != api.GoalGone:
-			return job, false, world.JobNotFound(name)
-		case !there:
-			reached = !rq.hasTasks(ctx, name)
-		case goal == api.GoalComplete && !record.LifecycleOf(&job).Batch && job.Restart.Policy == "always":
-			return job, false, api.Errorf(api.Invalid, "job %s is a service that always runs: it never completes", name).
-				WithHint("wait for the state \"running\" or \"gone\" instead")
-		default:
-			reached = isReached(job, goal)
+		case w.failed && isFirst && ctx.Err() == nil:
+			pause = failedWait - time.Since(began)
+			known = "" // check again even if nothing changes
+		case w.isOver() || w.timedOut:
+			return w.job, w.reached, w.err
 		}
-		before := failed
-		failed = goal != api.GoalGone && job.Over()
-		// Only a new failure counts: older clients would ask again at once, without end.
-		if reached || failed && !before {
-			return job, reached, nil
-		}
+
 		select {
 		case <-ctx.Done():
-			return job, false, nil
 		case <-rq.state.Ctx.Done():
-			return job, false, api.Errorf(api.NotReady, "node %s is stopping", rq.cfg.Name)
-		case <-time.After(time.Duration(job.Replicas/10) * waitPerTen):
+			return w.job, false, api.Errorf(api.NotReady, "node %s is stopping", rq.cfg.Name)
+		case <-time.After(pause):
 		}
 	}
+}
+
+// A jobWait is the state of a wait at its last check.
+type jobWait struct {
+	goal     api.Goal
+	job      api.Job
+	reached  bool
+	failed   bool // the job will not reach the goal
+	timedOut bool
+	err      error
+}
+
+func (w jobWait) isOver() bool { return w.reached || w.failed || w.err != nil }
+
+// checkWait returns the state of a wait in this node's present view.
+func (rq *Requests) checkWait(ctx context.Context, last jobWait) jobWait {
+	w := jobWait{goal: last.goal, job: last.job, timedOut: ctx.Err() != nil}
+	name := w.job.Name
+	fresh, exists := rq.state.FindJob(name)
+	if exists {
+		w.job = fresh
+	}
+
+	switch {
+	case !exists && w.goal != api.GoalGone:
+		w.err = world.JobNotFound(name)
+	case !exists:
+		w.reached = !rq.hasTasks(ctx, name)
+	case w.goal == api.GoalComplete && !record.LifecycleOf(&w.job).Batch && w.job.Restart.Policy == "always":
+		w.err = api.Errorf(api.Invalid, "job %s is a service that always runs: it never completes", name).
+			WithHint("wait for the state \"running\" or \"gone\" instead")
+	default:
+		w.reached = isReached(w.job, w.goal)
+		w.failed = !w.reached && w.goal != api.GoalGone && w.job.Over()
+	}
+	return w
+}
+
+// confirmWait exchanges the job's records with its arbiters, and checks the wait again. If the job has reached its goal or failed only
+// meanwhile, the arbiters may not know that, so the exchange is repeated.
+func (rq *Requests) confirmWait(ctx context.Context, before jobWait) jobWait {
+	if !api.ValidJobName(before.job.Name) {
+		return before
+	}
+	topic := record.JobTopic(before.job.Name)
+
+	rq.state.LookUp(ctx, replica.Share, topic)
+	after := rq.checkWait(ctx, before)
+
+	isNews := after.reached != before.reached || after.failed != before.failed || after.job.ETag != before.job.ETag
+	if isNews && (after.reached || after.failed) {
+		rq.state.LookUp(ctx, replica.Share, topic)
+	}
+	return after
 }
 
 // isReached reports whether a job that exists has reached the goal.

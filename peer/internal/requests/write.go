@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -64,14 +64,7 @@ func (rq *Requests) Put(ctx context.Context, spec api.Job, o api.WriteOptions) (
 
 // Remove removes a job for good, see api.Service.
 func (rq *Requests) Remove(ctx context.Context, name string, o api.WriteOptions) (api.Written, error) {
-	was := rq.state.View().Job(name)
-	w, err := rq.state.WriteJob(ctx, change.Remove(name, o))
-	if err == nil && was != nil && was.Incarnation() == w.Job.CreatedAt.UnixMilli() {
-		w.Job.Env = maps.Clone(was.Spec.Env) // the table does not have them any more
-		spec := was.Spec.Spec()
-		w.Job.PostStart, w.Job.PreStop = spec.PostStart, spec.PreStop
-	}
-	return w, err
+	return rq.state.WriteJob(ctx, change.Remove(name, o))
 }
 
 // Scale sets the number of replicas, see api.Service.
@@ -102,6 +95,7 @@ func (rq *Requests) beginPlan(ctx context.Context, spec api.Job, create bool, o 
 	if create {
 		ch = change.Create(spec.Spec(), o)
 	}
+	rq.state.LookUp(ctx, replica.Read, append(ch.Reads(), record.JobTopic(spec.Name))...)
 	ch = rq.withFound(ctx, ch, spec)
 	who := api.CallerOf(ctx)
 	ch.By, ch.CanQueryRegistry = &who, true

@@ -8,6 +8,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/consistency"
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
@@ -65,6 +66,7 @@ func (op Op[Req, Resp]) Stream(ctx context.Context, e *Endpoint, to api.NodeID, 
 		case head.Error != nil:
 			return false, head.failure()
 		}
+		consistency.ReportOf(ctx).NoteWrite(head.Stored)
 		return head.Last, each(resp)
 	})
 }
@@ -109,6 +111,8 @@ type responseHead struct {
 	Error     *api.Error `json:"error,omitempty"`
 	Last      bool       `json:"last,omitempty"`
 	UnknownOp bool       `json:"unknown_op,omitempty"` // Error says that the node does not know the operation
+
+	Stored api.Durability `json:"stored_on,omitzero"` // how safely the operation's writes to the table are stored
 }
 
 // failure returns the error of a response that has one.

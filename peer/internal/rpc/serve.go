@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/consistency"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/reason"
@@ -74,9 +75,11 @@ func (e *Endpoint) serveRequest(ctx context.Context, s *p2p.Stream, req request)
 		defer time.AfterFunc(sendTimeout, cancel).Stop() // not every transport has deadlines
 		return s.Send(r)
 	}
-	last, err := e.dispatch(ctx, e.Caller(s), req.op,
+
+	var report consistency.Report
+	last, err := e.dispatch(consistency.WithReport(ctx, &report), e.Caller(s), req.op,
 		req.body, func(resp any) error { return send(response{body: resp}) })
-	return send(response{responseHead{Error: err, Last: true, UnknownOp: req.body == nil}, last})
+	return send(response{responseHead{Error: err, Last: true, UnknownOp: req.body == nil, Stored: report.Outcome().Durability}, last})
 }
 
 // readRequest reads the request on a stream. An operation that this node does not know is no error here: dispatch refuses it.

@@ -29,17 +29,35 @@ func (s *State) View() *world.World {
 func (s *State) Update(f func(*core.Core)) {
 	var recs []gossip.Record
 	var delays []time.Duration
+	var posted chan struct{}
 	s.Read(func(c *core.Core) {
 		f(c)
 		recs = c.Table.Outbox()
 		for _, r := range recs {
 			delays = append(delays, c.SendDelay(r))
 		}
+		if len(recs) > 0 {
+			posted = make(chan struct{})
+			s.updates.Store(posted, nil)
+		}
 	})
+	if len(recs) == 0 {
+		return
+	}
+
 	// The core is released by now, since the table calls tableChanged.
 	for i, r := range recs { // one by one, so that a stale record does not hold up the others
 		_, err := s.Table.Post(delays[i], r)
 		s.HandlePutError(r, err)
+	}
+	s.updates.Delete(posted)
+	close(posted)
+}
+
+// awaitUpdates waits until the table has the records that the core has written so far.
+func (s *State) awaitUpdates() {
+	for posted := range s.updates.Range {
+		<-posted.(chan struct{})
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"time"
 
@@ -24,40 +25,34 @@ const maxTries = 100
 // WriteJob applies a change to a job and stores the result, unless the conditions of the change do not hold, nothing changes, or
 // the same request was executed before. It returns when the record is on enough disks, or [State.store] stops waiting.
 func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, err error) {
-	var lookupErr error
-	defer func() { noteLookupError(&w, lookupErr) }()
 	if err := ch.Options.Validate(); err != nil {
 		return api.Written{}, err
 	}
 	who := api.CallerOf(ctx)
 	ch.By, ch.CanQueryRegistry = &who, true
-	maySurvey := s.Surveyor != nil
+
+	write := &jobWrite{change: ch, maySurvey: s.Surveyor != nil}
+	defer func() {
+		write.unlock()
+		noteLookupError(&w, write.registryErr)
+	}()
+
 	for range maxTries {
-		now := time.Now()
-		s.lock()
-		old := s.core.Table.Job(ch.Name)
-		next, err := s.core.Editor().Next(ch, now)
-		s.unlock()
-		if asked, failure := s.AskRegistry(ctx, &ch, err); asked {
-			lookupErr = failure
-			continue
-		}
-		switch {
-		case err != nil:
+		if err := s.prepare(ctx, write); err != nil {
 			return api.Written{}, err
-		case next == nil:
-			return s.confirm(ctx, ch.Name)
-		case maySurvey && s.Surveyor.BeforeWrite(ctx, old, next):
-			maySurvey = false
-			continue
 		}
-		recs, err := next.Records(now)
+		old, next := write.old, write.next
+		if next == nil {
+			return s.confirm(ctx, write.lock, ch.Name)
+		}
+
+		recs, err := next.Records(write.now)
 		if err != nil {
 			return api.Written{}, err
 		}
 		warning := s.dataWarning(old, next)
 		wanted := s.Disks()
-		ack, stale, err := s.store(ctx, wanted, anyDisk, recs)
+		ack, stale, err := s.store(ctx, write.lock, wanted, anyDisk, recs)
 		// A job that fills all disks has to be removable. The user is told on how many disks the write is.
 		if err != nil && !errors.Is(err, replica.ErrUnsaved) {
 			return api.Written{}, fmt.Errorf("cannot store job %s: %w", ch.Name, err)
@@ -66,6 +61,11 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 			w, err := s.written(recs[0], ack.Disks, wanted)
 			w.Created = old == nil || old.Removed
 			w.DataWarning = warning
+			if next.Removed { // a tombstone has no variables and hooks, but the response does
+				spec := old.Spec.Spec()
+				w.Job.Env = maps.Clone(spec.Env)
+				w.Job.PostStart, w.Job.PreStop = spec.PostStart, spec.PreStop
+			}
 			return w, err
 		}
 		if ctx.Err() != nil || !stale && !s.wasDone(ch) {
@@ -73,6 +73,63 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 		}
 	}
 	return api.Written{}, s.conflictError(ch.Name)
+}
+
+// A jobWrite is a change to a job on its way to the table.
+type jobWrite struct {
+	change      change.Change
+	lock        replica.Lock
+	maySurvey   bool
+	registryErr error
+
+	// The result of [State.prepare].
+	old, next *record.Job // next is nil if nothing changes
+	now       time.Time
+}
+
+func (w *jobWrite) unlock() {
+	w.lock.End()
+	w.lock = replica.Lock{}
+}
+
+// prepare computes the job's next version under the job's lock. Registries and surveys are slow, so they are queried without the lock,
+// and usually before it is first taken.
+func (s *State) prepare(ctx context.Context, w *jobWrite) (err error) {
+	name := w.change.Name
+	for renewals := 0; ; {
+		w.now = time.Now()
+		s.lock()
+		w.old = s.core.Table.Job(name)
+		w.next, err = s.core.Editor().Next(w.change, w.now)
+		s.unlock()
+
+		if _, needsRegistry := errors.AsType[*change.AskRegistry](err); needsRegistry {
+			w.unlock()
+			_, w.registryErr = s.AskRegistry(ctx, &w.change, err)
+			continue
+		}
+		if err == nil && w.next != nil && w.maySurvey && s.Surveyor.IsNeeded(w.old, w.next) {
+			w.unlock()
+			s.Surveyor.BeforeWrite(ctx, w.next)
+			w.maySurvey = false
+			continue
+		}
+
+		// A refusal needs the lock too, since it may rest on an old version.
+		needsLock := !w.change.IsAutomatic && api.ValidJobName(name) && api.CodeOf(err) != api.NotReady
+		if !needsLock || w.lock.IsValid() || renewals == maxLockRenewals {
+			return err
+		}
+		if w.lock.Lookup != nil {
+			renewals++
+		}
+
+		w.unlock()
+		w.lock, err = s.LockTopic(ctx, record.JobTopic(name), w.change.Reads()...)
+		if err != nil {
+			return err
+		}
+	}
 }
 
 // dataWarning describes the first task that would miss its newest data if next replaced old, which may be nil. It returns "" if there is
@@ -118,18 +175,13 @@ func (s *State) conflictError(name string) error {
 	return e
 }
 
-// confirm returns the result of a write that changes nothing. It sends the job's record to other nodes again, to find out on how many
-// disks it is.
-func (s *State) confirm(ctx context.Context, name string) (api.Written, error) {
-	wanted := s.Disks()
-	ack, err := s.awaitDisks(ctx, anyDisk, func(ctx context.Context) (replica.Ack, error) {
-		return s.Table.CountDisks(ctx, wanted, record.JobKey(name))
-	})
-	if err != nil && !errors.Is(err, replica.ErrUnsaved) {
+// confirm returns the result of a write that changes nothing.
+func (s *State) confirm(ctx context.Context, lock replica.Lock, name string) (api.Written, error) {
+	r, stored, err := s.countDisks(ctx, lock, record.JobKey(name))
+	if err != nil {
 		return api.Written{}, fmt.Errorf("cannot store job %s: %w", name, err)
 	}
-	r, _ := s.Table.Get(record.JobKey(name))
-	w, err := s.written(r, ack.Disks, wanted)
+	w, err := s.written(r, stored.Disks, stored.Wanted)
 	w.Existed = true
 	return w, err
 }

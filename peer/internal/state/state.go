@@ -75,6 +75,8 @@ type State struct {
 	isMember       atomic.Bool       // the cluster's secret is stored, so the next agent on this data directory is a member too
 	diskFull       atomic.Bool       // mirrors [core.Machine.DiskFull] for readers without mu
 	locks          atomic.Uint64     // how often mu was taken, see LockCount
+	updates        sync.Map          // a channel for each Update whose records are not in the table yet, closed when they are
+	tokenLookups   tokenLookups
 
 	mu      sync.Mutex // guards the fields below; it is taken with lock, and in TryRead
 	core    *core.Core

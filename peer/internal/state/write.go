@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/consistency"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
@@ -49,8 +50,12 @@ func (s *State) awaitDisks(ctx context.Context, need diskNeed, write func(contex
 // store writes records to wanted disks, or to as many as can be reached. If ack.Greater is not empty, those records win over recs:
 // the table had them before if stale is set, and otherwise another node has written them since. With replica.ErrUnsaved the records
 // are in the table, and ack is valid.
-func (s *State) store(ctx context.Context, wanted int, need diskNeed, recs []gossip.Record) (ack replica.Ack, stale bool, err error) {
-	ack, err = s.awaitDisks(ctx, need, func(ctx context.Context) (replica.Ack, error) { return s.Table.Replicate(ctx, wanted, recs...) })
+func (s *State) store(
+	ctx context.Context, lock replica.Lock, wanted int, need diskNeed, recs []gossip.Record,
+) (ack replica.Ack, stale bool, err error) {
+	ack, err = s.awaitDisks(ctx, need, func(ctx context.Context) (replica.Ack, error) {
+		return s.Table.ReplicateLocked(ctx, lock, wanted, recs...)
+	})
 	var before *gossip.StaleError
 	stale = errors.As(err, &before)
 	if stale {
@@ -62,7 +67,40 @@ func (s *State) store(ctx context.Context, wanted int, need diskNeed, recs []gos
 	if err == nil || errors.Is(err, replica.ErrUnsaved) {
 		s.CatchUp(slices.Concat(recs, ack.Greater))
 	}
+
+	if ack.Disks > 0 && len(ack.Greater) == 0 {
+		stillWanted := min(wanted, s.Disks()) // the write may have removed a member
+		consistency.ReportOf(ctx).NoteWrite(api.Durability{Disks: min(ack.Disks, stillWanted), Wanted: stillWanted})
+	}
 	return ack, stale, err
+}
+
+// countDisks sends the record under a key to other nodes again, to find out on how many disks it is. It releases the lock.
+func (s *State) countDisks(ctx context.Context, lock replica.Lock, key string) (gossip.Record, api.Durability, error) {
+	r, found := s.Table.Get(key)
+	if !found {
+		return r, api.Durability{}, fmt.Errorf("cannot confirm the write of record %s: %w", key, gossip.ErrNotKept)
+	}
+
+	wanted := s.Disks()
+	ack, err := s.awaitDisks(ctx, anyDisk, func(ctx context.Context) (replica.Ack, error) {
+		return s.Table.CountDisksLocked(ctx, lock, wanted, r)
+	})
+	if err != nil && !errors.Is(err, replica.ErrUnsaved) {
+		return r, api.Durability{}, err
+	}
+
+	if len(ack.Greater) > 0 {
+		r, _ = s.Table.Get(key)
+	}
+	return r, api.Durability{Disks: ack.Disks, Wanted: wanted}, nil
+}
+
+// ReportDisks tells the client of a write that changed nothing how safely the record under a key is stored. Any later version counts too.
+func (s *State) ReportDisks(ctx context.Context, key string) {
+	if _, stored, err := s.countDisks(ctx, replica.Lock{Exclusive: true}, key); err == nil {
+		consistency.ReportOf(ctx).NoteWrite(stored)
+	}
 }
 
 // StoreRecords writes records that the core has made, such as pins and volume records, to as many disks as make them safe or can be
@@ -71,16 +109,23 @@ func (s *State) StoreRecords(ctx context.Context, recs ...gossip.Record) (greate
 	if len(recs) == 0 {
 		return nil, nil
 	}
-	ack, _, err := s.store(ctx, s.Disks(), ownDisk, recs)
+	ack, _, err := s.store(ctx, replica.Lock{}, s.Disks(), ownDisk, recs)
 	return ack.Greater, err
 }
 
 // WriteRecords stores the records that next returns, and returns them. If another node's write gets in first, it calls next again.
 // Next runs inside [State.Update], and what names the records in errors. The records get the name of the API token in ctx, see
 // api.CallerOf. If the disk of this node is full or failing, that of another node will do.
-func (s *State) WriteRecords(
-	ctx context.Context, what string, next func(c *core.Core, now time.Time) ([]gossip.Record, error),
-) (recs []gossip.Record, err error) {
+func (s *State) WriteRecords(ctx context.Context, what string, next NextRecords) ([]gossip.Record, error) {
+	return s.WriteLocked(ctx, replica.Lock{}, what, next)
+}
+
+// NextRecords computes the records of a write from the present state.
+type NextRecords func(c *core.Core, now time.Time) ([]gossip.Record, error)
+
+// WriteLocked is WriteRecords for a caller that has a lock from [State.LockTopic]. The write releases it.
+func (s *State) WriteLocked(ctx context.Context, lock replica.Lock, what string, next NextRecords) (recs []gossip.Record, err error) {
+	defer lock.End()
 	for range maxTries {
 		s.Update(func(c *core.Core) { recs, err = next(c, time.Now()) })
 		if err != nil {
@@ -92,7 +137,7 @@ func (s *State) WriteRecords(
 		if len(recs) == 0 {
 			return nil, nil
 		}
-		ack, _, err := s.store(ctx, s.Disks(), anyDisk, recs)
+		ack, _, err := s.store(ctx, lock, s.Disks(), anyDisk, recs)
 		unsaved := errors.Is(err, replica.ErrUnsaved)
 		switch {
 		case err != nil && !unsaved:
@@ -117,11 +162,15 @@ func (s *State) WriteRecord(
 	ctx context.Context, what string, next func(c *core.Core, now time.Time) (*gossip.Record, error),
 ) (wrote bool, err error) {
 	recs, err := s.WriteRecords(ctx, what, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		r, err := next(c, now)
-		if r == nil {
-			return nil, err
-		}
-		return []gossip.Record{*r}, err
+		return AsList(next(c, now))
 	})
 	return len(recs) > 0, err
+}
+
+// AsList converts a result with one record, which may be nil, to the result of [NextRecords].
+func AsList(r *gossip.Record, err error) ([]gossip.Record, error) {
+	if r == nil {
+		return nil, err
+	}
+	return []gossip.Record{*r}, err
 }

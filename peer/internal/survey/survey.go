@@ -63,16 +63,16 @@ func New(s *state.State, transfers *images.Images) *Surveyor {
 	return sv
 }
 
-// BeforeWrite implements [state.Surveyor].
-func (sv *Surveyor) BeforeWrite(ctx context.Context, old, next *record.Job) bool {
+// IsNeeded implements [state.Surveyor].
+func (sv *Surveyor) IsNeeded(old, next *record.Job) bool {
 	keepsTasks := old != nil && old.ShouldRun() && old.Incarnation() == next.Incarnation() && old.Hash == next.Hash
-	if keepsTasks || !next.ShouldRun() || !sv.applies(&next.Spec) {
-		return false
-	}
+	return !keepsTasks && next.ShouldRun() && sv.applies(&next.Spec)
+}
 
+// BeforeWrite implements [state.Surveyor].
+func (sv *Surveyor) BeforeWrite(ctx context.Context, next *record.Job) {
 	result, _ := sv.survey(ctx, &next.Spec, requestWait)
 	sv.store(ctx, result)
-	return true
 }
 
 // BeforeJoining surveys the images that have no record, if this node is about to become a member. It

@@ -57,13 +57,18 @@ func CloseClient(c Client) {
 	}
 }
 
-// WarnOfConnection warns if the node that answered c is cut off from the others, or if c has sent its token unencrypted.
+// WarnOfConnection warns if the node that answered c is cut off from the others, if c has sent its token unencrypted, or if one of
+// its writes has reached too few nodes.
 func WarnOfConnection(report output.Reporter, c Client) {
 	if warning := ViewWarning(c); warning != "" {
 		report.Warnf("%s", warning)
 	}
 	if w, ok := c.(interface{ PlainWarning() string }); ok && w.PlainWarning() != "" {
 		report.Warnf("%s", w.PlainWarning())
+	}
+
+	if w, ok := c.(interface{ Durability() api.Durability }); ok {
+		progress.WarnOfDurability(report, "the result", w.Durability())
 	}
 }
 

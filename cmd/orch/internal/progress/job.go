@@ -65,11 +65,18 @@ func (j *Job) Stored(w api.Written, took time.Duration) {
 	} else {
 		j.print("%s %s", j.Name, j.stored)
 	}
-	if !w.Durable() && w.Disks == 0 {
-		j.Report().Warnf("%s was accepted, but is on no disk yet: the change is lost if the agents stop before a disk has stored it", subject)
-	} else if !w.Durable() {
-		j.Report().Warnf("%s is stored on only %d of %s so far: the change is lost if those nodes are lost before they sync",
-			subject, w.Disks, output.Count(w.Wanted, "node"))
+	WarnOfDurability(j.Report(), subject, api.Durability{Disks: w.Disks, Wanted: w.Wanted})
+}
+
+// WarnOfDurability warns if a write, which the subject names, is stored on too few nodes.
+func WarnOfDurability(report output.Reporter, subject string, stored api.Durability) {
+	switch {
+	case stored.Disks >= stored.Wanted:
+	case stored.Disks == 0:
+		report.Warnf("%s was accepted, but is on no disk yet: the change is lost if the agents stop before a disk has stored it", subject)
+	default:
+		report.Warnf("%s is stored on only %d of %s so far: the change is lost if those nodes are lost before they sync",
+			subject, stored.Disks, output.Count(stored.Wanted, "node"))
 	}
 }
 
