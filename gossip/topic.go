@@ -32,7 +32,10 @@ func (t *Table) entriesOf(topic Topic) (entries []*entry) {
 	return slices.DeleteFunc(entries, func(e *entry) bool { return e.hidden })
 }
 
-// Versions returns a hash of the key and the stamp of each record of a topic.
+// Version returns a hash of the record's key and stamp.
+func (r Record) Version() uint64 { return versionHash(r.Key, r.Stamp) }
+
+// Versions returns the [Record.Version] of each record of a topic.
 func (t *Table) Versions(topic Topic) (hashes []uint64) {
 	for _, e := range t.entriesOf(topic) {
 		hashes = append(hashes, e.hash)

@@ -21,7 +21,7 @@ import (
 
 // typist returns a function that runs commands of orch against a node. Each must end with the
 // given exit code.
-func typist(ctx context.Context, t *testing.T, l *lab.Lab, n *lab.Node) func(code int, args ...string) lab.Output {
+func typist(ctx context.Context, t testing.TB, l *lab.Lab, n *lab.Node) func(code int, args ...string) lab.Output {
 	return func(code int, args ...string) lab.Output {
 		t.Helper()
 		out, err := l.Orch(ctx, append(args[:1:1], append([]string{"--api", n.APIAddr()}, args[1:]...)...)...)

@@ -92,11 +92,11 @@ func runOne(ctx context.Context, n *lab.Node, name string) (acked, ran time.Dura
 	job := sleeper(name, 1)
 	job.Resources.CPUs, job.Resources.Memory = 10, 1<<20
 	began := time.Now()
-	if _, err := n.Service().Submit(ctx, job, api.WriteOptions{}); err != nil {
+	if _, err := n.Client().Submit(ctx, job, api.WriteOptions{}); err != nil {
 		return 0, 0, err
 	}
 	acked = time.Since(began)
-	if _, reached, err := n.Service().WaitJob(ctx, name, api.GoalRunning); err != nil || !reached {
+	if _, reached, err := n.Client().WaitJob(ctx, name, api.GoalRunning); err != nil || !reached {
 		return 0, 0, fmt.Errorf("wait until %s runs: reached %t, %v", name, reached, err)
 	}
 	return acked, time.Since(began), nil

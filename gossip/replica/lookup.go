@@ -200,10 +200,7 @@ func (q query) compare(ctx context.Context, req lookupRequest) (reply lookupRepl
 	}
 
 	req.Versions = versions
-	reply, err = q.send(ctx, req)
-	if err == nil {
-		err = r.mergeLookup(q.arbiter, reply.Records)
-	}
+	reply, err = q.fetch(ctx, req)
 	if err != nil || len(reply.Lacking) == 0 {
 		return reply, nil, err
 	}
@@ -211,6 +208,23 @@ func (q query) compare(ctx context.Context, req lookupRequest) (reply lookupRepl
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return reply, r.table.Select(q.topic, reply.Lacking), nil
+}
+
+// fetch merges the records whose versions the request does not list, frame by frame until the lookup's time is up. It returns the last reply.
+func (q query) fetch(ctx context.Context, req lookupRequest) (lookupReply, error) {
+	for {
+		reply, err := q.send(ctx, req)
+		if err == nil {
+			err = q.r.mergeLookup(q.arbiter, reply.Records)
+		}
+		if err != nil || !reply.Truncated || time.Since(q.lookup.began) >= q.wait {
+			return reply, err
+		}
+
+		for _, rec := range reply.Records {
+			req.Versions = append(req.Versions, rec.Version())
+		}
+	}
 }
 
 // deliver gives records to the arbiter, and then releases the lock unless that is "". It reports whether it has succeeded.

@@ -145,6 +145,7 @@ func (n *Node) end(ctx context.Context) error {
 		return err
 	}
 	n.client.Close()
+	n.ordinaryClient.Close()
 	a := n.last()
 	if a == nil {
 		return nil

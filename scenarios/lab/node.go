@@ -34,9 +34,11 @@ type Node struct {
 	host   string // the address of its interface
 	public string // the address of a server on the lab's internet; "" for other nodes
 	client *rest.Client
-	ns     *namespace // its network namespace; nil if it uses the machine's
-	sw     *Switch    // has a port with its name, through which all its packets pass; nil if ns is
-	home   *Router    // nil unless it is in a home
+
+	ordinaryClient *rest.Client // see Client
+	ns             *namespace   // its network namespace; nil if it uses the machine's
+	sw             *Switch      // has a port with its name, through which all its packets pass; nil if ns is
+	home           *Router      // nil unless it is in a home
 
 	unplugged atomic.Bool // see [Lab.UnplugHosts]
 
@@ -68,7 +70,8 @@ func newNode(l *Lab, name string, base int, offers api.Resources) (*Node, error)
 	if err != nil {
 		return nil, fmt.Errorf("create %s: %w", name, err)
 	}
-	n.client.ReadLocally() // the lab measures what each node knows, and must not change that by asking
+	n.ordinaryClient, _ = rest.NewClient([]string{n.APIAddr()}, "") // the address is valid
+	n.client.ReadLocally()                                          // the lab measures what each node knows, and must not change that by asking
 	return n, nil
 }
 
@@ -118,8 +121,11 @@ func (n *Node) dialAddr() string { return cmp.Or(n.public, n.host) }
 // LogFile is the file with the output of the node's agents.
 func (n *Node) LogFile() string { return filepath.Join(n.dir, "agent.log") }
 
-// Service returns a client of this node's API, which never falls back to another node.
+// Service returns a client of this node's API, which never falls back to another node. Its reads show the node's own view.
 func (n *Node) Service() api.Service { return n.client }
+
+// Client is like Service, but its reads are those of any program: the node first fetches what other nodes have acknowledged.
+func (n *Node) Client() api.Service { return n.ordinaryClient }
 
 // Raw returns the body of the answer to a GET of this node's API.
 func (n *Node) Raw(ctx context.Context, path string) ([]byte, error) { return n.client.Raw(ctx, path) }
