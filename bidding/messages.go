@@ -56,7 +56,7 @@ type Bid struct {
 	SearchFailed bool `json:"search_failed,omitempty"`
 	// Preemptions are offers to run more instances than fit, by stopping other tasks.
 	Preemptions []Preemption `json:"preemptions,omitempty"`
-	// Spare is the memory of the node that is neither reserved nor in use. It is set only if the call has a size.
+	// Spare is the memory of the node that is neither reserved nor in use. It is set if [Call.TaskSize] is. Up to 0.8.0, some node also had to use more than was reserved.
 	Spare api.Bytes `json:"spare,omitempty"`
 	// Contested reports that the first instance would use capacity that another service needs just as urgently. See
 	// [Withholding.ExceptFirst].
@@ -65,7 +65,7 @@ type Bid struct {
 	Interrupts bool `json:"interrupts,omitempty"`
 	// Assumed reports that the bid takes [Call.Assumed] into account.
 	Assumed bool `json:"assumed,omitempty"`
-	// Headroom is [Bidder.Headroom]. It is set only if the memory in use has a part in the scores of some node.
+	// Headroom is [Bidder.Headroom]. It is set only if the call has a size.
 	Headroom float64 `json:"headroom,omitempty"`
 }
 
@@ -83,6 +83,9 @@ type Award struct {
 	// Unsynced reports that the two nodes had not completed a sync of their tables when the award was sent. The
 	// receiver must not merge the records, even if a sync has completed since.
 	Unsynced bool `json:"unsynced,omitempty"`
+
+	// Withdrawn has the outcomes of the slots that the auctioneer removed from Slots just before sending. It is not sent.
+	Withdrawn []Outcome `json:"-"`
 }
 
 // Refused returns the outcome of an award that is refused as a whole before it is sent.
@@ -91,7 +94,7 @@ func (a Award) Refused(refusal *api.Refusal) []Outcome {
 	for i, s := range a.Slots {
 		out[i] = Outcome{Slot: s.Slot, Refusal: refusal}
 	}
-	return out
+	return append(out, a.Withdrawn...)
 }
 
 // AwardSlot is one slot of an Award.

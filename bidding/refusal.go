@@ -26,6 +26,7 @@ const (
 	CodeNoAddress     = "no_address"   // a port is to be published on an address that the host does not have
 	CodeExcluded      = "excluded"     // the task has failed here, and the node refuses it for a while
 	CodeStaleAward    = "stale_award"  // a later award of the slot has arrived before
+	CodeWithdrawn     = "withdrawn"    // the award was not sent, because a node has accepted the slot since the auction began
 	CodeStaleJob      = "stale_job"    // the bidder has another version of the job
 	CodeNotWanted     = "not_wanted"   // the job does not want the slot, as the bidder knows it
 	CodeStaleEpoch    = "stale_epoch"  // the bidder knows this epoch of the slot, or a later one
@@ -68,7 +69,7 @@ func refuseTemporarily(delay time.Duration, code, format string, args ...any) *a
 // isAboutSlot reports whether a refusal code applies only to one slot. Any other code excludes the node from the rest of the auction.
 func isAboutSlot(code string) bool {
 	switch code {
-	case CodeStaleAward, CodeNotWanted, CodeStaleEpoch, CodeComplete, CodeAfterStop, CodePreparing,
+	case CodeStaleAward, CodeWithdrawn, CodeNotWanted, CodeStaleEpoch, CodeComplete, CodeAfterStop, CodePreparing,
 		CodeDataElsewhere, CodeDataLost, CodeFrozen, CodeRival, CodeMayHaveRun, CodeTooFewDisks, CodeOverfills, CodeOutbid:
 		return true
 	}

@@ -70,6 +70,8 @@ func (s *slotState) isWorthRetrying(outcome Outcome, refusalCode string) bool {
 	switch refusalCode {
 	case CodeStaleAward, CodeNotWanted, CodeRival, CodeMayHaveRun, CodeTooFewDisks:
 		return false // another auction has the slot, or every other node would refuse as well
+	case CodeWithdrawn:
+		return false // the task has a node
 	case CodeAfterStop, CodePreparing:
 		return false // the bidder will take the slot later, so no other node needs to pull the image
 	}

@@ -384,6 +384,8 @@ func candidates(nodes map[api.NodeID]*world.Node) []bidding.Candidate {
 // AwardToSend finalizes an award just before it is sent, noting whether this node has synced with the recipient. It
 // returns a refusal if the job was removed during the auction, because the job record in the award could otherwise bring
 // the job back.
+//
+// Slots that a node has accepted since the auction began are withdrawn from the award. If none remains, the award is refused.
 func (au *Auctioneer) AwardToSend(recipient api.NodeID, award bidding.Award) (bidding.Award, *api.Refusal) {
 	job, err := record.Unmarshal(award.Job)
 	if err != nil {
@@ -396,6 +398,39 @@ func (au *Auctioneer) AwardToSend(recipient api.NodeID, award bidding.Award) (bi
 		return award, permanentRefusal(bidding.CodeNotWanted, "the job was removed during the auction")
 	}
 
+	// A winner's record can arrive although its response is late or lost. Another award would start the task twice.
+	taken := temporaryRefusal(bidding.CodeWithdrawn, time.Second, "the task was already placed")
+	var open []bidding.AwardSlot
+	var withdrawn []bidding.Outcome
+	for _, slot := range award.Slots {
+		key, _ := awardKey(job, slot.Slot)
+		if au.wasPlacedMeanwhile(au.index.Slot(key), slot, recipient) {
+			withdrawn = append(withdrawn, bidding.Outcome{Slot: slot.Slot, Refusal: taken})
+		} else {
+			open = append(open, slot)
+		}
+	}
+	if len(open) == 0 {
+		return award, taken
+	}
+
+	award.Slots = open
+	award.Withdrawn = withdrawn
 	award.Unsynced = recipient != au.cfg.ID && !au.cfg.Cluster.Synced(recipient)
 	return award, nil
+}
+
+// wasPlacedMeanwhile reports whether a live node runs or starts an attempt that the auction did not know when it began. The current
+// assignment of the slot may be nil.
+func (au *Auctioneer) wasPlacedMeanwhile(current *record.Assignment, slot bidding.AwardSlot, recipient api.NodeID) bool {
+	if current == nil || !current.Accepted() || !current.State.Live() {
+		return false
+	}
+	if current.Owner() == recipient && current.Epoch() == slot.Epoch {
+		return false // the award is a repeat, which its winner only confirms
+	}
+
+	atStart, _ := record.Unmarshal(slot.Record) // without a record, the epoch is 0
+	isNewAttempt := current.Epoch() > atStart.Stamp.Major
+	return isNewAttempt && au.peers.GoneSince(current.Owner()).IsZero()
 }

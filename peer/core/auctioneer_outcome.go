@@ -69,7 +69,7 @@ func (au *Auctioneer) Outcomes(
 			outcomes[i] = au.outcome(bidder, awarded, response, nodes)
 		}
 	}
-	return outcomes
+	return append(outcomes, award.Withdrawn...)
 }
 
 // outcome determines from the winning bidder's response whether it accepted a task, and whether the task still needs a

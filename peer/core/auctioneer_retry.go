@@ -43,6 +43,10 @@ func (au *Auctioneer) EndAuction(auction action.Auction, auctionID string, resul
 	job := au.index.Job(auction.Job)
 	if auction.Move {
 		for _, unplaced := range result.Unplaced {
+			if unplaced.Refused(bidding.CodeWithdrawn) {
+				continue // the task has moved, and only the winner's response is missing
+			}
+
 			key := auctionSlotKey(auction, unplaced.Slot)
 			au.noteFailedMove(key, withRelevantRefusals(job, unplaced), now)
 		}

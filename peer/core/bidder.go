@@ -62,13 +62,7 @@ func (bd *Bidder) Bid(auctioneer api.NodeID, call bidding.Call, facts LocalFacts
 	state := bd.stateFor(w, call.Job, call.Incarnation, call.TemplateHash, call.Slots)
 	bd.addLocalFacts(w, &state, call, facts)
 
-	// Score by measured usage only if there are measurements to go by.
-	usage := bd.usage.useInScores(now)
-	measuredHere := usage.Excess+usage.Other > 0 || usage.CPUs > 0
-	hasMeasurements := measuredHere || capacity.Sizes(w).KnowsUse()
-	if hasMeasurements {
-		state.Use = usage
-	}
+	state.Use = bd.scoredUse(w)
 	state.Withheld = bd.withheldFromCall(w, &call)
 
 	bid := bidding.MakeBid(call, state)
@@ -76,10 +70,23 @@ func (bd *Bidder) Bid(auctioneer api.NodeID, call bidding.Call, facts LocalFacts
 	if w.Bug == planted.HidesContestedRoom {
 		bid.Contested = false // simulated fault: offer the capacity to any task
 	}
-	if hasMeasurements && call.TaskSize > 0 {
+
+	// Reservations alone reduce the headroom too. Without it, one node could win all the concurrent auctions of a repair.
+	if call.TaskSize > 0 {
 		bid.Headroom = state.Headroom()
 	}
 	return bid
+}
+
+// scoredUse returns the usage that this node's scores and headroom count. It is zero unless there are measurements to go by.
+// Bids, awards and corrected bids must all count this usage, or a node would refuse awards although nothing has changed since its bid.
+func (bd *Bidder) scoredUse(w *world.World) bidding.Use {
+	usage := bd.usage.useInScores(w.Now)
+	measuredHere := usage.Excess+usage.Other > 0 || usage.CPUs > 0
+	if measuredHere || capacity.Sizes(w).KnowsUse() {
+		return usage
+	}
+	return bidding.Use{}
 }
 
 // addLocalFacts records in state which of the job's images and volumes this host already has, and whether the volumes are

@@ -134,7 +134,7 @@ func (bd *Bidder) decideOffer(
 		checkUsage = false // simulated fault: rely on the usage at the time of the bid
 	}
 	if checkUsage {
-		state.Use = bd.usage.useInScores(w.Now)
+		state.Use = bd.scoredUse(w)
 	}
 
 	return bidding.DecideAward(offer.award, offer.slot, *view, state)
@@ -318,7 +318,7 @@ func (bd *Bidder) correctBid(answer *bidding.AnswerSlot, now time.Time) {
 	case bidding.CodeOverfills:
 		answer.Spare = bd.usage.memoryUse(now).Spare(ledger.Free())
 	case bidding.CodeOutbid:
-		b := bidding.Bidder{Ledger: ledger, Use: bd.usage.useInScores(now)}
+		b := bidding.Bidder{Ledger: ledger, Use: bd.scoredUse(bd.view(now))}
 		answer.Headroom = b.Headroom()
 	}
 }
