@@ -51,6 +51,60 @@ func BenchmarkScale(b *testing.B) {
 	}
 }
 
+// BenchmarkFixedRate submits two jobs of three processes a second for scaleWindow. Unlike in BenchmarkScale, the shared cores are not
+// saturated, so the figures also apply to separate hosts.
+//
+// It reports an average node's share of a core (%cpu/node), also while idle, and what it sends (kB/s/node, packets/s/node). If jobs/s is
+// well below two, the host is too slow for that size. The traffic is that of the loopback interface, so nothing else may use it.
+func BenchmarkFixedRate(b *testing.B) {
+	for _, nodes := range []int{10, 40} {
+		b.Run(fmt.Sprint("nodes=", nodes), func(b *testing.B) {
+			for b.Loop() {
+				measureFixedRate(b, nodes)
+			}
+		})
+	}
+}
+
+// measureFixedRate runs and reports one size of BenchmarkFixedRate.
+func measureFixedRate(b *testing.B, nodes int) {
+	const (
+		interval = 500 * time.Millisecond
+		jobs     = int(scaleWindow / interval)
+		replicas = 3
+	)
+
+	ctx, l := startLarge(b, nodes)
+	must(b, lab.Pause(ctx, scaleWindow/2+time.Duration(nodes)*scaleQuiet))
+	quiet := costSoFar(b, l, nil)
+	must(b, lab.Pause(ctx, scaleWindow/2))
+	began, before := time.Now(), costSoFar(b, l, nil)
+	idle := before.less(quiet, 1)
+
+	for i := range jobs {
+		submit(ctx, b, l.Nodes()[i%nodes], sleeper(fmt.Sprint("job", i), replicas))
+		next := began.Add(time.Duration(i+1) * interval)
+		must(b, lab.Pause(ctx, time.Until(next)))
+	}
+	must(b, lab.Within(ctx, time.Minute, "all tasks run", func(ctx context.Context) error {
+		running, err := l.Nodes()[0].Service().Tasks(ctx, api.TaskFilter{State: api.Running})
+		if err == nil && len(running) != jobs*replicas {
+			err = fmt.Errorf("%d do", len(running))
+		}
+		return err
+	}))
+	spent := costSoFar(b, l, nil).less(before, 1)
+
+	nodeSeconds := float64(nodes) * spent.seconds
+	report(b, float64(jobs)/spent.seconds, "jobs/s")
+	report(b, 100*idle.cpu/idle.seconds/float64(nodes), "idle-%cpu/node")
+	report(b, 100*spent.cpu/nodeSeconds, "%cpu/node")
+	report(b, spent.sent/1e3/nodeSeconds, "kB/s/node")
+	report(b, spent.packets/nodeSeconds, "packets/s/node")
+	must(b, checkStartedOnce(ctx, l, began, jobs*replicas, nil))
+	must(b, l.Close())
+}
+
 // measureJobs runs and reports one size of BenchmarkScale, and returns what was spent until all jobs ran.
 func measureJobs(b *testing.B, nodes int) cost {
 	ctx, l := startLarge(b, nodes)
@@ -261,11 +315,18 @@ type cost struct {
 	cpu       float64 // seconds of all agents
 	bystander float64 // seconds of one agent that gets no tasks, on average
 	sent      float64 // bytes on the loopback interface, headers included
+	packets   float64 // on the loopback interface
 }
 
 // less returns c minus times d.
 func (c cost) less(d cost, times float64) cost {
-	return cost{c.seconds - times*d.seconds, c.cpu - times*d.cpu, c.bystander - times*d.bystander, c.sent - times*d.sent}
+	return cost{
+		seconds:   c.seconds - times*d.seconds,
+		cpu:       c.cpu - times*d.cpu,
+		bystander: c.bystander - times*d.bystander,
+		sent:      c.sent - times*d.sent,
+		packets:   c.packets - times*d.packets,
+	}
 }
 
 // costSoFar reads the counters of a cost. Only the difference of two results has a meaning.
@@ -276,6 +337,7 @@ func costSoFar(t testing.TB, l *lab.Lab, bystanders []*lab.Node) cost {
 	devices, err := self.NetDev()
 	must(t, err)
 	c := cost{seconds: float64(time.Now().UnixMilli()) / 1000, cpu: usage(t, pidsOf(l)).CPU.Seconds(), sent: float64(devices["lo"].TxBytes)}
+	c.packets = float64(devices["lo"].TxPackets)
 	for _, n := range bystanders {
 		c.bystander += usage(t, []int{n.PID()}).CPU.Seconds() / float64(len(bystanders))
 	}
