@@ -35,9 +35,7 @@ func newMuxer(peers func() int) *muxer {
 }
 
 func (m *muxer) NewConn(c net.Conn, isServer bool, scope network.PeerScope) (network.MuxedConn, error) {
-	if secure, ok := c.(network.ConnSecurity); ok && isDataConn(secure) {
-		c = newBatchConn(c)
-	}
+	c = newBatchConn(c)
 	muxed, err := spacePings(*m.yamux, m.peers(), isServer).NewConn(c, isServer, growthScope{scope, m.growth})
 	if err != nil {
 		return nil, err
