@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -24,9 +25,12 @@ type lineWriter struct {
 	wrote  time.Time  // the last write
 	part   string     // the task and stream of the last line of text, if the line is not complete yet
 	faults []string   // for the trailer after the text
+
+	held      []api.LogLine // the faults before the first output, which wait so that the header can name all their nodes
+	heldTimer *time.Timer   // ends that wait if the log is followed; nil otherwise
 }
 
-// begin sends the response header on the first call.
+// begin sends the response header and the held faults on the first call.
 func (o *lineWriter) begin() {
 	if o.begun {
 		return
@@ -39,7 +43,41 @@ func (o *lineWriter) begin() {
 		o.w.Header().Set("Content-Type", mediaText)
 		o.w.Header().Set("Trailer", headerLogFaults)
 	}
+	if nodes := unreachableNodes(o.held); len(nodes) > 0 {
+		o.w.Header().Set(headerLogUnreachable, strings.Join(nodes, ", "))
+	}
 	o.w.WriteHeader(http.StatusOK)
+
+	for _, fault := range o.held {
+		_ = o.send(fault) // the next line gets the same error
+	}
+}
+
+// unreachableNodes returns the sorted names of the nodes that the faults report as unreachable.
+func unreachableNodes(faults []api.LogLine) []string {
+	var nodes []string
+	for _, l := range faults {
+		if l.Fault.Code == api.NodeUnreachable && l.Node != "" {
+			nodes = append(nodes, l.Node)
+		}
+	}
+
+	slices.Sort(nodes)
+	nodes = slices.Compact(nodes)
+	return nodes[:min(len(nodes), maxUnreachable)]
+}
+
+// sendHeld begins the response if faults are held. The handler has to call it after the last line.
+func (o *lineWriter) sendHeld() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.heldTimer != nil {
+		o.heldTimer.Stop()
+	}
+	if len(o.held) > 0 && !o.begun {
+		o.begin()
+		_ = o.write(nil) // flushes the header of a followed text
+	}
 }
 
 // keepAlive keeps an idle stream alive until stop is called. For JSON lines it writes an empty line, which readers skip. For text it sends
@@ -91,7 +129,20 @@ func (o *lineWriter) line(l api.LogLine) error {
 
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if l.Fault != nil && !o.begun {
+		o.held = append(o.held, l)
+		if o.flush && o.heldTimer == nil {
+			o.heldTimer = time.AfterFunc(holdFaults, o.sendHeld)
+		}
+		return nil
+	}
+
 	o.begin()
+	return o.send(l)
+}
+
+// send writes l to the body. In a text response, it keeps a fault for the trailer instead.
+func (o *lineWriter) send(l api.LogLine) error {
 	switch {
 	case o.json:
 		return o.entry(l)

@@ -71,6 +71,10 @@ const (
 	keepAliveEvery = 15 * time.Second
 	// maxNames is the maximum number of jobs and tasks in a log request.
 	maxNames = 100
+	// maxUnreachable is the maximum number of nodes in headerLogUnreachable. By default, nginx allows 4 KiB for all headers.
+	maxUnreachable = 32
+	// holdFaults is how long the header of a followed log waits for more faults after the first one.
+	holdFaults = 250 * time.Millisecond
 )
 
 // headerBuffering is set to "no" to disable response buffering in nginx.
@@ -78,6 +82,10 @@ const headerBuffering = "X-Accel-Buffering"
 
 // headerLogFaults is the trailer that lists the tasks whose logs could not be read. In a text body, the list would look like task output.
 const headerLogFaults = "Orch-Log-Faults"
+
+// headerLogUnreachable is the header that names the nodes whose logs are missing because they were unreachable when the response began.
+// Many clients and proxies drop trailers.
+const headerLogUnreachable = "Orch-Log-Unreachable"
 
 func (s *Server) logsOfOne(w http.ResponseWriter, r *http.Request) error {
 	name, err := jobOrTask(r)
@@ -138,6 +146,7 @@ func (s *Server) logs(w http.ResponseWriter, r *http.Request, names []string, re
 		defer out.keepAlive()()
 		return read(ctx, names, opts, out.line)
 	}()
+	out.sendHeld()
 	if ctx.Err() != nil { // the node is shutting down, or the client has disconnected
 		err = refusalOr(ctx, api.Errorf(api.NotReady, "the node is shutting down"))
 	}

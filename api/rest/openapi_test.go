@@ -312,6 +312,9 @@ func answers(s schemas, rt rest.Route) object {
 	if slices.Contains(rt.Query, "limit") {
 		heads = append(heads, "Link")
 	}
+	if _, isLog := rt.Out.(api.LogEntry); isLog {
+		heads = append(heads, "Orch-Log-Unreachable", "Orch-Log-Faults")
+	}
 	answer := func(about string, more ...string) object {
 		h := object{}
 		for _, name := range slices.Concat(heads, more) {
@@ -385,6 +388,10 @@ func headers() object {
 		"Retry-After":      "how many seconds to wait before trying again",
 		"WWW-Authenticate": "Bearer",
 		"Warning":          "199: how many nodes have the write on disk so far; 299: a task will not get its newest data",
+
+		"Orch-Log-Unreachable": "up to 32 nodes whose lines are missing, because they were known to be unreachable when the response began: n2, n5",
+		"Orch-Log-Faults": "sent as a trailer after text: up to 100 tasks whose lines are missing for any reason, as in n2: web.2: node unreachable. " +
+			"JSON lines have entries with an error instead",
 	} {
 		all[name] = object{"description": about, "schema": object{"type": "string"}}
 	}

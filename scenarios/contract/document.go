@@ -140,7 +140,8 @@ func (o *Operation) mandatory(name string, status int) bool {
 	if o.Parameters.GetByInAndName("query", "dry_run") != nil && status == http.StatusOK {
 		return name == "Orch-Node" || name == "Orch-View"
 	}
-	return !slices.Contains([]string{"Link", "Orch-Existed", "Orch-Refused", "Orch-Unresolved", "Warning"}, name)
+	optional := []string{"Link", "Orch-Existed", "Orch-Log-Faults", "Orch-Log-Unreachable", "Orch-Refused", "Orch-Unresolved", "Warning"}
+	return !slices.Contains(optional, name)
 }
 
 // checkProblem returns an error unless the response is a problem with one of the codes. Nil allows every code.
