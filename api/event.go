@@ -82,7 +82,7 @@ const (
 	// EventReset indicates that the stream has missed events, so the client's state may be out of date. The client should list the jobs,
 	// tasks or nodes again. The stream is complete from this event on.
 	EventReset EventType = "reset"
-	// EventMark is a heartbeat that is sent while the stream is idle. It has the ID of the last event.
+	// EventMark is a heartbeat that is sent while the stream is idle. Its ID is the position after the last event.
 	EventMark EventType = "mark"
 )
 
@@ -103,9 +103,11 @@ func EventTypes() []EventType {
 	}
 }
 
-// Event is a cluster event as observed by one node. Every node observes every event, but assigns its own event IDs.
+// Event is a cluster event as observed by one node. Each node derives events from the changes that it sees, and assigns its own IDs.
 type Event struct {
-	// ID has the form "BOOT.NUMBER". BOOT identifies the run of the reporting agent, and NUMBER increases by one with each event.
+	// ID is the position after this event, from which a client can resume at any node. Another node repeats recent events, which have the
+	// same UID, or sends a reset if events may be missing. The ID begins with "BOOT.NUMBER": BOOT identifies the run of the reporting agent,
+	// and NUMBER increases by one with each event. A dot and opaque text may follow.
 	ID         string    `json:"id"`
 	Type       EventType `json:"type"`
 	Time       time.Time `json:"time"`    // when the event occurred, by the clock of the node where it occurred
@@ -138,7 +140,7 @@ func (e Event) Attempt() string {
 // EventFilter selects events. A field with the zero value matches all events.
 type EventFilter struct {
 	Since  time.Time   // only events that happened at this time or later
-	After  string      // only events after this event ID, which must come from the same node
+	After  string      // only events after this event ID; if it is from another node, recent events are repeated
 	Types  []EventType // types ("task.running") and families ("task")
 	Job    string
 	Task   string // a task such as "web.3", or an attempt such as "web.3@2"

@@ -133,9 +133,12 @@ type Service interface {
 	// The stream starts after the event f.After if that is set, and otherwise with the stored events since f.Since. If neither is set, a
 	// followed stream starts with the next event.
 	//
-	// If events after f.After are missing, the first event is an EventReset. This always happens if f.After comes from another node. It
-	// also happens if f.After predates this node's last restart, except in paged requests (f.Limit). Any other followed stream starts with
-	// an EventMark, and sends more marks while idle. If the reader is too slow, the stream ends with an EventReset.
+	// If f.After comes from another node, the stream starts 15 seconds before that event. Repeated events have the same UID.
+	//
+	// If events after f.After may be missing, the first event is an EventReset. For an ID from another node, this happens if either node
+	// was stalled or cut off, or has a wrong clock. It also happens if f.After predates this node's last restart, except in paged requests
+	// (f.Limit) with this node's own IDs. Any other followed stream starts with an EventMark, and sends more marks while idle. If the
+	// reader is too slow, the stream ends with an EventReset.
 	Events(ctx context.Context, f EventFilter, each func(Event) error) error
 	// WaitJob blocks until a job reaches the goal or ctx is done. It returns the job's latest state and whether the goal was reached. It
 	// fails with JobNotFound if the job does not exist, unless the goal is GoalGone. It fails with Invalid for GoalComplete on a service.

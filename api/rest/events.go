@@ -205,7 +205,7 @@ func (o *eventWriter) flush() error {
 const (
 	streamTimeout  = 3 * keepAliveEvery     // idle timeout of an event stream
 	responseMargin = 200 * time.Millisecond // time reserved before the deadline for the response to a wait
-	maxUIDs        = 200                    // number of recent events remembered for deduplication
+	maxUIDs        = 10_000                 // recent events remembered for deduplication; as many as a node can repeat
 	retryPause     = 250 * time.Millisecond // delay between retries
 	retryGiveUp    = 30 * time.Second       // how long to retry while no node responds
 )
@@ -213,8 +213,8 @@ const (
 // Events implements api.Service.
 //
 // If a followed stream is interrupted, Events reconnects to the same node, or to the next node if that fails. After switching nodes, it
-// delivers an [api.EventReset], followed by the missed events that the new node has stored. Events fails if no node is reachable for 30
-// seconds.
+// delivers the missed events that the new node has stored, preceded by an [api.EventReset] if they may be incomplete. Events fails if no
+// node is reachable for 30 seconds.
 //
 // Duplicates are skipped, with one exception. Nodes may see events in different orders, so after a new event for a task, job or node,
 // duplicates for the same object are delivered again. This ensures that the last event delivered is the most recent.
@@ -229,7 +229,7 @@ func (c *Client) Events(ctx context.Context, f api.EventFilter, each func(api.Ev
 			begun = true
 			if e.UID != "" {
 				subject := cmp.Or(e.Task, e.Job, string(e.Node))
-				if slices.Contains(passed, e.UID) && !changed[subject] {
+				if !changed[subject] && slices.Contains(passed, e.UID) {
 					return nil
 				}
 				changed[subject] = true

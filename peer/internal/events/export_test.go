@@ -1,5 +1,12 @@
 package events
 
+import "time"
+
+// NoteTick tells the log whether its node is in sync with the cluster now.
+func (l *Log) NoteTick(inSync bool, clockOffset time.Duration) {
+	l.noteTick(time.Now(), inSync, clockOffset)
+}
+
 // MarkEvery is how often a reader gets a mark while there are no events for it.
 const MarkEvery = markEvery
 

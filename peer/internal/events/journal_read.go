@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"strconv"
 	"strings"
 	"time"
 
@@ -55,28 +54,26 @@ func (j *Journal) read(after string, since time.Time, each func(api.Event) error
 	return begun || after == "", nil
 }
 
-// idOf returns the ID of an event in JSON, which comes first.
+// idOf returns the "BOOT.NUMBER" of an event in JSON, where the ID comes first.
 func idOf(text []byte) string {
 	rest, _ := bytes.CutPrefix(text, []byte(`{"id":"`))
 	id, _, _ := bytes.Cut(rest, []byte{'"'})
-	return string(id)
+	return plainID(string(id))
 }
 
 // idBefore returns the ID of the event before the one with that ID, in the same run.
 func idBefore(id string) string {
-	boot, seq, _ := strings.Cut(id, ".")
-	n, _ := strconv.ParseUint(seq, 10, 64) // never 0
-	return boot + "." + strconv.FormatUint(n-1, 10)
+	p, _ := parsePosition(id) // the number is never 0
+	return position{boot: p.boot, number: p.number - 1}.String()
 }
 
 // number returns the number of an event of this run. Own is false if it is from another.
 func (l *Log) number(id string) (n uint64, own bool) {
-	boot, seq, _ := strings.Cut(id, ".")
-	if boot != l.boot {
+	p, ok := parsePosition(id)
+	if !ok || p.boot != l.boot {
 		return 0, false
 	}
-	n, err := strconv.ParseUint(seq, 10, 64)
-	return n, err == nil
+	return p.number, true
 }
 
 // readJournal passes to each the events on disk that f selects, if f asks for any that are no longer in memory. Then begun is true, and
@@ -96,7 +93,7 @@ func (l *Log) readJournal(f api.EventFilter, selects func(*api.Event) bool, each
 					return err
 				}
 			}
-			begun, last = true, e.ID
+			begun, last = true, plainID(e.ID)
 			at, _ = l.number(e.ID)
 			if selects(&e) {
 				return each(e)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -43,6 +42,9 @@ type Log struct {
 	kept  []api.Event // oldest first
 	last  uint64      // number of the newest; numbers begin at 1
 	bytes int
+
+	coverage     coverage
+	droppedUntil time.Time // the latest time at which an event was seen that has left memory
 }
 
 // NewLog makes the log of one run of a node, which began at started. The journal may be nil.
@@ -58,7 +60,7 @@ func (l *Log) Add(now time.Time, events ...api.Event) {
 	l.mu.Lock()
 	for _, e := range events {
 		l.last++
-		e.ID = l.id(l.last)
+		e.ID = l.timedID(l.last, now)
 		e.Seen = now.UTC()
 		e.MonoNS = now.Sub(l.started).Nanoseconds()
 		e.Time = e.Time.UTC()
@@ -70,7 +72,7 @@ func (l *Log) Add(now time.Time, events ...api.Event) {
 	}
 	over := 0
 	for len(l.kept)-over > MaxEvents || l.bytes > MaxBytes {
-		l.bytes -= eventSize(l.kept[over])
+		l.noteDropped(l.kept[over])
 		over++
 	}
 	l.kept = l.kept[over:] // readers may still look at the rest of the array
@@ -91,7 +93,7 @@ func (l *Log) release(from, to uint64) {
 
 	over := 0
 	for len(l.kept)-over > newestKept && oldest+uint64(over) < to && time.Since(l.kept[over].Seen) >= releaseAfter {
-		l.bytes -= eventSize(l.kept[over])
+		l.noteDropped(l.kept[over])
 		over++
 	}
 	if over > 0 {
@@ -99,11 +101,44 @@ func (l *Log) release(from, to uint64) {
 	}
 }
 
+// noteDropped accounts for an event that leaves memory. The caller holds mu.
+func (l *Log) noteDropped(e api.Event) {
+	l.bytes -= eventSize(e)
+	if e.Seen.After(l.droppedUntil) {
+		l.droppedUntil = e.Seen
+	}
+}
+
 func eventSize(e api.Event) int {
 	return eventHead + len(e.Message) + len(e.Job) + len(e.Task) + len(e.Node) + len(e.NodeName) + len(e.ID) + len(e.UID)
 }
 
-func (l *Log) id(n uint64) string { return l.boot + "." + strconv.FormatUint(n, 10) }
+// id returns the ID of event number n without a time, which only this node can resume from.
+func (l *Log) id(n uint64) string { return position{boot: l.boot, number: n}.String() }
+
+// timedID returns the ID for a reader that has all events up to now, of which n is the last. The caller holds mu.
+func (l *Log) timedID(n uint64, now time.Time) string {
+	p := position{boot: l.boot, number: n}
+	if l.coverage.lastsUntil(now) {
+		p.millis = now.Add(-l.coverage.last.clockOffset).UnixMilli() // this node's clock may be ahead
+	}
+	return p.String()
+}
+
+// idAt returns the ID for a reader that has read up to event number at.
+func (l *Log) idAt(at uint64, now time.Time) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	oldest := l.last - uint64(len(l.kept))
+	switch {
+	case at == l.last:
+		return l.timedID(at, now)
+	case at > oldest && at < l.last:
+		return l.kept[at-oldest-1].ID
+	}
+	return l.id(at)
+}
 
 // oldest returns the number of the event before the first one in memory.
 func (l *Log) oldest() uint64 {
@@ -217,6 +252,10 @@ func (l *Log) follow(ctx context.Context, f api.EventFilter, each func(api.Event
 	l.behind.Add(1)
 	defer l.behind.Add(-1)
 
+	after, others := l.resume(f, time.Now())
+	f.After = after
+	each = withPositions(others, each)
+
 	selects := selector(f)
 	at, begun, err := l.readJournal(f, selects, each)
 	if err != nil {
@@ -281,5 +320,7 @@ func (l *Log) follow(ctx context.Context, f api.EventFilter, each func(api.Event
 // streamEvent returns an event about the stream itself, for a reader that has read up to event number at.
 func (l *Log) streamEvent(t api.EventType, at uint64, message string) api.Event {
 	now := time.Now()
-	return api.Event{ID: l.id(at), Type: t, Time: now.UTC(), Seen: now.UTC(), MonoNS: now.Sub(l.started).Nanoseconds(), Message: message}
+	return api.Event{
+		ID: l.idAt(at, now), Type: t, Time: now.UTC(), Seen: now.UTC(), MonoNS: now.Sub(l.started).Nanoseconds(), Message: message,
+	}
 }

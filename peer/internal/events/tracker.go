@@ -91,6 +91,9 @@ func (t *Tracker) RecordChanged(ch core.Changed) {
 
 // Tick compares the nodes, alarms and vacant slots of w with those of the last call, and adds the events that follow.
 func (t *Tracker) Tick(w *world.World, alarms []alerts.Alarm) {
+	inSync := w.IsCaughtUp() && w.SeesMajority() && w.Clock.Usable()
+	t.cfg.Log.noteTick(w.Now, inSync, t.cfg.Core.Clock.Offset())
+
 	t.addNodeEvents(w, withEvents(w, alarms))
 	t.addUnservedEvents(w)
 }
