@@ -1,6 +1,7 @@
 package alerts
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -12,6 +13,9 @@ import (
 // cutOffAfter is how long a node may be alive in gossip without a connection to this one.
 const cutOffAfter = 30 * time.Second
 
+// relayedAfter is how long a relay may replace a direct connection. A node that returns from an outage can be relayed for a moment.
+const relayedAfter = 3 * time.Second
+
 // Links tracks this node's broken links. A link is broken if gossip considers the other node alive but no connection to it responds, or if
 // a relay has replaced a failed direct connection. The zero value is ready to use.
 type Links struct {
@@ -21,12 +25,13 @@ type Links struct {
 
 // A linkOutage tracks a broken link to one boot of a node.
 type linkOutage struct {
-	boot     string
-	duration time.Duration // counts only time when the node is alive; a firewalled node alternates between dead and alive
+	boot         string
+	duration     time.Duration // counts only time when the node is alive; a firewalled node alternates between dead and alive
+	relayedSince time.Time     // zero unless a relay replaces the link
 }
 
 // Observe updates the state of this node's links to the other members, and returns a condition for each link that has been broken for at
-// least cutOffAfter.
+// least cutOffAfter, or relayed for relayedAfter.
 func (l *Links) Observe(w *world.World, connected func(api.NodeID) bool) (out []Condition) {
 	broken := map[api.NodeID]linkOutage{}
 	for id, node := range w.Nodes {
@@ -41,8 +46,20 @@ func (l *Links) Observe(w *world.World, connected func(api.NodeID) bool) (out []
 		}
 
 		duration := l.outageDuration(node, w.Now)
-		broken[id] = linkOutage{boot: node.Boot, duration: duration}
-		if duration >= cutOffAfter {
+		outage := linkOutage{boot: node.Boot, duration: duration}
+
+		// A node that responds through a relay is neither dead nor stalled, so the fault is known to be in the link.
+		isRelayed := node.Alive && node.LinkBroken && connected(id)
+		if isRelayed {
+			outage.relayedSince = w.Now
+			if l.wasBroken(node) {
+				outage.relayedSince = cmp.Or(l.broken[id].relayedSince, w.Now)
+			}
+		}
+		broken[id] = outage
+
+		staysRelayed := isRelayed && w.Now.Sub(outage.relayedSince) >= relayedAfter
+		if duration >= cutOffAfter || staysRelayed {
 			out = append(out, Condition{Fact: BrokenLink{To: id, Boot: node.Boot}, Since: w.Now.Add(-duration)})
 		}
 	}
@@ -76,12 +93,17 @@ func (l *Links) outageDuration(node *world.Node, now time.Time) time.Duration {
 func cutOffAlerts(in Input) (out []api.Alert) {
 	w := in.World
 	links := brokenLinks(in)
+
+	// Silent members count too, because gossip needs up to a minute to declare most of a cluster dead.
+	_, all := w.MembersAlive()
+	missesMost := 2*(countUnreachable(in)+w.MembersSilent()) > all
+
 	for id := range links {
 		peers, since := links.blamedOn(w, id)
 		if len(peers) == 0 {
 			continue
 		}
-		if id == w.Self && inMinority(in) {
+		if id == w.Self && missesMost {
 			continue // the local node gets a different alert below
 		}
 
@@ -92,7 +114,7 @@ func cutOffAlerts(in Input) (out []api.Alert) {
 		out = append(out, alert)
 	}
 
-	if inMinority(in) {
+	if missesMost {
 		out = append(out, minorityAlert(w))
 	}
 	return out
@@ -102,22 +124,25 @@ func cutOffAlerts(in Input) (out []api.Alert) {
 func minorityAlert(w *world.World) api.Alert {
 	alive, all := w.MembersAlive() // both include the local node
 	alert := nodeAlert(w, w.Node(w.Self), api.AlertNodeCutOff)
-	alert.Message = reason.New(reason.InMinority, alert.Node, alive-1, all-1).String()
+	alert.Message = reason.New(reason.InMinority, alert.Node, alive-1-w.MembersSilent(), all-1).String()
 	alert.Command = reason.ShowNodes
 	return alert
 }
 
-// inMinority reports whether more than half of the members are unreachable from this node.
+// inMinority reports whether more than half of the members are unreachable from this node. Silent members do not count,
+// so that a short stall does not erase the [History].
 func inMinority(in Input) bool {
-	w := in.World
-	unreachable := 0
-	for _, n := range w.Nodes {
+	_, all := in.World.MembersAlive()
+	return 2*countUnreachable(in) > all
+}
+
+func countUnreachable(in Input) (unreachable int) {
+	for _, n := range in.World.Nodes {
 		if isUnreachable(in, n) {
 			unreachable++
 		}
 	}
-	_, all := w.MembersAlive()
-	return 2*unreachable > all
+	return unreachable
 }
 
 // brokenLinks collects the reported broken links between members that are up.

@@ -319,6 +319,16 @@ func (w *World) MembersAlive() (alive, all int) {
 	return alive, all
 }
 
+// MembersSilent returns how many of the members that [World.MembersAlive] counts as alive are silent.
+func (w *World) MembersSilent() (silent int) {
+	for _, node := range w.Nodes {
+		if node.IsMember() && node.Up() && node.IsSilent() {
+			silent++
+		}
+	}
+	return silent
+}
+
 // IsResponsive reports whether the node is up, and answers this node.
 func (n *Node) IsResponsive() bool { return n.Up() && !n.IsSilent() && !n.Unsynced }
 

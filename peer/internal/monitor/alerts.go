@@ -148,12 +148,15 @@ func NodeAlarms(w *world.World, n *world.Node) []api.Alarm {
 func (m *Monitor) current(keep time.Duration) ([]api.Alert, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.made.IsZero() || time.Since(m.made) >= keep {
+
+	// Users see the list beside the nodes, so it must not give the all-clear after those have fallen silent.
+	if m.made.IsZero() || time.Since(m.made) >= keep || m.state.View().MembersSilent() != m.silent {
 		in := m.input()
 		if err := alerts.Ready(in.World); err != nil {
 			return nil, err
 		}
 		m.list, m.made = m.history.List(in), in.World.Now
+		m.silent = in.World.MembersSilent()
 	}
 	return slices.Clone(m.list), nil
 }

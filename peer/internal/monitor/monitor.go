@@ -48,6 +48,7 @@ type Monitor struct {
 	history alerts.History
 	list    []api.Alert
 	made    time.Time // when list was made; zero if it must not be used again
+	silent  int       // how many members were silent at that time
 }
 
 // New returns the monitor of the node with these parts, and registers its RPC handlers.
