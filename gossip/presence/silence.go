@@ -25,6 +25,9 @@ import (
 //
 // When many machines stop at once, no helper may be left, and the fault may be this node's own.
 // Such members become silent only once they are overdue.
+//
+// Only near members notice a missed beat. A far member accepts their announcements, since it may have to start the spares, and
+// it helps if no near member can.
 
 const (
 	silenceProtocol = "/orch/silence/1"
@@ -34,6 +37,9 @@ const (
 	silenceHelpers = 2
 	helperGrace    = 300 * time.Millisecond // how much longer than the watcher a helper may take
 	recheckEvery   = 200 * time.Millisecond // between two knocks at a member that is silent
+
+	farHelperGrace   = 2 * helperGrace // also covers the round trip to a far helper
+	farRecheckKnocks = 5               // so many knocks at a far silent member stay open, since its answer can take longer than recheckEvery
 
 	// A member is overdue when its connection has been quiet for as long as a small cluster needs
 	// for a verdict. An idle connection is quiet anyway, so it must also have been checked for a while.
@@ -46,9 +52,10 @@ const (
 )
 
 type silenceRequest struct {
-	ID     string `json:"id"`
-	Boot   string `json:"boot"`
-	Knocks int    `json:"knocks,omitempty"` // how often to knock; 0 announces that the member is silent
+	ID      string `json:"id"`
+	Boot    string `json:"boot"`
+	Knocks  int    `json:"knocks,omitempty"`  // how often to knock; 0 announces that the member is silent
+	Overdue bool   `json:"overdue,omitempty"` // in an announcement; 0.8.0 neither sends nor reads it
 }
 
 // A silenceResponse has neither field set if the helper cannot judge.
@@ -73,7 +80,10 @@ func (m *Membership) checkSilence(ctx context.Context, beat missedBeat) {
 	asking, cancel := context.WithCancel(ctx)
 	defer cancel()
 	knocks := m.silences.Knocks(mem.ID, beat.noticed) - knocksAlone
-	helpers := m.helpersFor(mem)
+	helpers, grace := m.helpersFor(mem), helperGrace
+	if len(helpers) == 0 {
+		helpers, grace = m.farHelpersFor(mem), farHelperGrace
+	}
 	opinions := make(chan silenceResponse, len(helpers))
 	var answersHelper atomic.Bool
 	for _, helper := range helpers {
@@ -92,7 +102,7 @@ func (m *Membership) checkSilence(ctx context.Context, beat missedBeat) {
 		}
 		return
 	}
-	m.judgeSilence(ctx, beat, isConfirmed(opinions))
+	m.judgeSilence(ctx, beat, isConfirmed(opinions, grace))
 }
 
 // judgeSilence decides about a member that has answered no knock, and tells all if it is silent.
@@ -118,7 +128,7 @@ func (m *Membership) judgeSilence(ctx context.Context, beat missedBeat, confirme
 	}
 	for _, other := range m.Newest() {
 		if other.ID != mem.ID && m.takesPart(other) {
-			m.tasks.Go(func() { m.askSilence(ctx, other.ID, silenceRequest{ID: mem.ID, Boot: mem.Boot}) })
+			m.tasks.Go(func() { m.askSilence(ctx, other.ID, silenceRequest{ID: mem.ID, Boot: mem.Boot, Overdue: overdue}) })
 		}
 	}
 }
@@ -151,9 +161,34 @@ func (m *Membership) helpersFor(mem members.Member) (helpers []string) {
 	return helpers[:min(len(helpers), silenceHelpers)]
 }
 
+// farHelpersFor returns some members at any distance that can check mem.
+func (m *Membership) farHelpersFor(mem members.Member) (helpers []string) {
+	for _, other := range m.witnessesOf(mem) {
+		if m.canKnock(other) && m.takesPart(other) && m.mayAnswer(other) {
+			helpers = append(helpers, other.ID)
+		}
+	}
+	return helpers[:min(len(helpers), silenceHelpers)]
+}
+
+// canKnock reports whether another member is connected directly at its address, at any distance, and is not silent.
+func (m *Membership) canKnock(mem members.Member) bool {
+	if !m.detectsSilence() || m.RouteTo(mem.ID) != (members.Route{}) {
+		return false
+	}
+	id, err := peer.Decode(mem.ID)
+	return err == nil && m.cfg.Host.Network().Connectedness(id) == network.Connected
+}
+
+// isNear reports whether [Membership.near] finds a connection with the member.
+func (m *Membership) isNear(mem members.Member) bool {
+	conn, _ := m.near(mem)
+	return conn != nil
+}
+
 // isConfirmed reports whether the first helper that can judge agrees. One that gets an answer responds at once, and so comes first.
-func isConfirmed(opinions chan silenceResponse) bool {
-	late := time.After(helperGrace)
+func isConfirmed(opinions chan silenceResponse, grace time.Duration) bool {
+	late := time.After(grace)
 	for range cap(opinions) {
 		select {
 		case opinion := <-opinions:
@@ -217,14 +252,14 @@ func (m *Membership) serveSilence(ctx context.Context, st *p2p.Stream) error {
 
 	var resp silenceResponse
 	mem, known := m.newestBoot(req.ID)
-	conn, _ := m.near(mem)
 	switch {
 	case !known || mem.Boot != req.Boot || mem.Status != members.Alive:
 	case m.isSilent(mem.ID):
 		resp.Silent = true
-	case conn == nil: // this node could not tell when the silence ends
+	case !m.canKnock(mem): // this node could not tell when the silence ends
 	case req.Knocks <= 0:
-		m.beginSilence(mem, false)
+		// A near node finds out by itself whether the member is overdue.
+		m.beginSilence(mem, req.Overdue && !m.isNear(mem))
 	default:
 		resp.Answered = m.knock(ctx, mem, min(req.Knocks, members.MaxSilenceKnocks), knockEvery)
 		resp.Silent = !resp.Answered
@@ -236,6 +271,11 @@ func (m *Membership) serveSilence(ctx context.Context, st *p2p.Stream) error {
 func (m *Membership) beginSilence(mem members.Member, overdue bool) bool {
 	if m.closeCtx.Err() != nil || !m.isLiveBoot(mem) {
 		return false
+	}
+
+	recheckKnocks := farRecheckKnocks
+	if m.isNear(mem) {
+		recheckKnocks = 1
 	}
 
 	alive := 1 + len(m.livingOthers())
@@ -263,7 +303,7 @@ func (m *Membership) beginSilence(mem members.Member, overdue bool) bool {
 		resetData := time.AfterFunc(resetAfter, func() { m.closeUnanswered(m.dataConnsTo(mem.ID)) })
 		defer resetData.Stop()
 
-		answered := m.awaitAnswer(mem, m.cfg.Profile.DetectionTime(alive))
+		answered := m.awaitAnswer(mem, recheckKnocks, m.cfg.Profile.DetectionTime(alive))
 		hasStalled := answered && !overdue // otherwise this node may have been cut off
 		m.silences.End(mem.ID, hasStalled, time.Now())
 		if answered {
@@ -281,13 +321,13 @@ func (m *Membership) isLiveBoot(mem members.Member) bool {
 }
 
 // awaitAnswer knocks at a silent member until it answers, or until Serf gives it up. Serf takes about detection for that.
-func (m *Membership) awaitAnswer(mem members.Member, detection time.Duration) (answered bool) {
+func (m *Membership) awaitAnswer(mem members.Member, knocks int, detection time.Duration) (answered bool) {
 	const longestSuspicion = 6 // times the usual one, if no member confirms it
 	for end := time.Now().Add(longestSuspicion * detection); time.Now().Before(end); {
 		if !m.isLiveBoot(mem) {
 			return false
 		}
-		if m.knock(m.closeCtx, mem, 1, recheckEvery) {
+		if m.knock(m.closeCtx, mem, knocks, recheckEvery) {
 			return m.closeCtx.Err() == nil
 		}
 	}
