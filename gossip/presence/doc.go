@@ -85,6 +85,7 @@
 //   - join.go, redial.go, dnsseeds.go, peerbook.go: joining a cluster, and finding it again
 //   - forget.go: nodes that are not dialled any more
 //   - detector.go, overload.go, profile.go: which nodes are dead, and how soon that is known
+//   - refutations.go: ending the suspicions whose refutations this node has missed
 //   - pulse.go, silence.go: which nodes have stopped answering, before Serf declares them dead
 //   - links.go: closing connections that cannot work any more
 //   - restart.go: whether the machine of a restarting agent still answers

@@ -188,3 +188,22 @@ func (g TestGate) Close()                  { g.close() }
 func (m *Membership) BeLate(late time.Duration) { m.overload.RecordLateness(time.Now(), late) }
 
 func (t *transport) Port() int { return t.port() }
+
+// WakeAfter does what the node's timer does when it fires after a pause.
+func (m *Membership) WakeAfter(pause time.Duration) {
+	m.MissTimer(pause)
+	m.noteLateness()
+	m.catchUp()
+	m.MissTimer(0)
+}
+
+// MissTimer makes the node's timer overdue, as it is after a pause until it has fired.
+func (m *Membership) MissTimer(by time.Duration) { m.timerDue.Store(new(time.Now().Add(-by))) }
+
+// KeepsAlive passes Serf's verdict about a member to the node, and reports whether the node asks that member first.
+func (m *Membership) KeepsAlive(id string) bool {
+	mem, _ := m.newestBoot(id)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.keepAlive(mem)
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/sirupsen/logrus"
+	"golang.org/x/time/rate"
 
 	"github.com/exitae337/orchestergo/gossip/discover"
 	"github.com/exitae337/orchestergo/gossip/members"
@@ -72,6 +73,9 @@ type Membership struct {
 	tasks          sync.WaitGroup
 	overload       members.OverloadMonitor
 	silences       members.Silences
+	timerDue       atomic.Pointer[time.Time] // when the timer of measureLateness should fire
+	missedGossip   atomic.Bool               // this node has paused, and has not asked other members for their state since
+	exchanges      *rate.Limiter             // see exchangeState
 	nudgedAll      atomic.Pointer[time.Time] // see nudgeAll
 	restarts       sync.Map                  // of *restartWatch, by node ID
 	clonesHeard    sync.Map                  // of time.Time, by Serf name: the last announcement of each clone
@@ -141,6 +145,7 @@ func New(cfg Config) (*Membership, error) {
 		redialNow:    make(chan struct{}, 1),
 		resolveNow:   make(chan struct{}, 1),
 		exitSlot:     make(chan struct{}, 1),
+		exchanges:    rate.NewLimiter(rate.Every(minExchangeGap), exchangeBurst),
 		tags:         maps.Clone(cfg.Tags),
 		standing:     cmp.Or(cfg.Standing, members.Original),
 		members:      map[string]members.Member{},

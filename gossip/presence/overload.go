@@ -27,15 +27,31 @@ func (m *Membership) measureLateness(ctx context.Context, every time.Duration) {
 	for {
 		pause := timing.OnGrid(every)
 		due := time.Now().Add(pause)
+		m.timerDue.Store(&due)
 		timer.Reset(pause)
 		select {
 		case <-ctx.Done():
 			return
 		case <-timer.C:
 		}
-		now := time.Now()
-		m.overload.RecordLateness(now, now.Sub(due))
+		m.noteLateness()
+		m.catchUp()
 		pulses.look(ctx)
+	}
+}
+
+// noteLateness records how overdue the timer of measureLateness is. After a pause, all timers fire in
+// any order, so a decision that depends on the lateness has to call this first.
+func (m *Membership) noteLateness() {
+	due := m.timerDue.Load()
+	if due == nil {
+		return
+	}
+
+	late := time.Since(*due)
+	m.overload.RecordLateness(time.Now(), late)
+	if late > missedGossipAfter {
+		m.missedGossip.Store(true)
 	}
 }
 
@@ -56,6 +72,7 @@ func (m *Membership) keepAlive(mem members.Member) bool {
 		return true // a node that is closing declares nobody failed
 	}
 
+	m.noteLateness()
 	threshold := m.lateThreshold()
 	if m.cfg.Profile == ProfileLAN && !m.isSilent(mem.ID) && !m.CrossesNAT(mem.ID) {
 		threshold = -1 // any lateness exceeds it
@@ -72,13 +89,24 @@ func (m *Membership) keepAlive(mem members.Member) bool {
 // pingUntilSilent pings a member until it does not answer, or until Serf has heard of it again.
 func (m *Membership) pingUntilSilent(mem members.Member, round uint64) {
 	for {
-		ctx, cancel := context.WithTimeout(m.closeCtx, max(m.overload.PingTimeout(), minPingTimeout))
+		timeout := max(m.overload.PingTimeout(), minPingTimeout)
+		ctx, cancel := context.WithTimeout(m.closeCtx, timeout)
 		answered := m.ping(ctx, mem) == members.ProbeOpen
 		cancel()
+
+		// A ping proves nothing if this node has paused for its whole timeout. The timeout has a cap, which limits the repetitions.
+		m.noteLateness()
+		hasPaused := m.overload.Lateness() > timeout && m.overload.PingTimeout() > timeout
+		if !answered && hasPaused {
+			continue
+		}
+
 		if !m.overload.PingDone(serfName(mem.ID, mem.Boot), round, answered) {
 			wakeUp(m.serfChanged)
 			return
 		}
+
+		m.exchangeState(mem)
 		if !timing.Sleep(m.closeCtx, pingInterval) {
 			return
 		}
