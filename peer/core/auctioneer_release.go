@@ -1,11 +1,14 @@
 package core
 
 import (
+	"time"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // A slot that must never run twice is released before it is moved. A node that would take the slot refuses while its
@@ -21,7 +24,7 @@ const maxRelays = 3
 
 // releaseRequests returns a stop request for each task that another node will accept only after its current container has
 // stopped.
-func (au *Auctioneer) releaseRequests(auction action.Auction, result bidding.Result) []action.Release {
+func (au *Auctioneer) releaseRequests(auction action.Auction, result bidding.Result, now time.Time) []action.Release {
 	job := au.index.Job(auction.Job)
 	if job == nil {
 		return nil
@@ -38,6 +41,14 @@ func (au *Auctioneer) releaseRequests(auction action.Auction, result bidding.Res
 		if assignment == nil || !assignment.State.Live() {
 			continue
 		}
+
+		// In a repair, the refusal means that the bidder sees the owner alive. The task then keeps running, unless it is stuck.
+		w := au.view(now)
+		mustStop := auction.Move || assignment.Stuck(job.Spec, now.Sub(w.SlotChangedAt(key)))
+		if !mustStop && w.Bug != planted.ReleasesForRepair {
+			continue
+		}
+
 		requests = append(requests, action.Release{
 			Key:   key,
 			Epoch: assignment.Epoch(),

@@ -25,7 +25,7 @@ const propagationTime = 5 * time.Second
 // unplaced slots. If tasks must stop before their slots can move, it returns a flow that asks their nodes to stop them.
 // Otherwise it returns nil.
 func (au *Auctioneer) EndAuction(auction action.Auction, auctionID string, result bidding.Result, now time.Time) *flow.Flow {
-	releases := au.releaseRequests(auction, result)
+	releases := au.releaseRequests(auction, result, now)
 	au.markAuctionDone(auction.Job)
 	au.retireUncertainEpochs(auction, result)
 

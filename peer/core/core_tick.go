@@ -97,9 +97,9 @@ func (c *Core) decide(w *world.World, now time.Time) []action.Action {
 // A node may become ready after syncing with another node, after timing out waiting for other nodes, or if it is the
 // first node of a new cluster. Its containers must have been listed at least once.
 func (c *Core) BeforeTick(now time.Time) (begin bool) {
+	c.Tasks.outages.noteTick(c.Freshness.lastTick.at, now)
 	if wasStalled := c.Freshness.noteStall(now); wasStalled {
 		c.Volumes.NoteStall(now) // the grants of volume leases may have expired
-		c.Tasks.outages.stalledAt = now
 	}
 	c.Freshness.noteSyncs(now)
 

@@ -12,7 +12,7 @@ import (
 
 // Each reclaim by a node with a flapping link stops a working replacement, and so prepares the next
 // outage. A node therefore counts the outages in which its tasks were replaced. From the third in
-// an hour, it leaves the tasks that may have spares where they are, unless it has only stalled.
+// an hour, it leaves the tasks that may have spares where they are. Stalls do not count.
 
 const (
 	flapLimit  = 3
@@ -31,10 +31,24 @@ type outageHistory struct {
 	stalledAt time.Time   // when the agent's last stall ended
 }
 
+// noteTick records a stall if the agent has not ticked for so long that its spares may have settled.
+// The previous tick is zero after a boot.
+func (h *outageHistory) noteTick(previous, now time.Time) {
+	if !previous.IsZero() && now.Sub(previous) >= spareSettles {
+		h.stalledAt = now
+	}
+}
+
 // noteReplacement counts the outage in which a task of this node was replaced. It reports whether
 // this node is flapping, so that it should not take a stateless task back.
 func (h *outageHistory) noteReplacement(w *world.World, replacement *record.Assignment) (flapping bool) {
 	if !replacement.AuctionKind.PresumesOwnerLost() || isFromMinority(w, replacement) {
+		return false
+	}
+
+	wasBrief := replacement.AuctionKind == reason.KindSpare && w.Now.Sub(replacement.AcceptedAt) < spareSettles
+	wasStall := wasBrief || w.Now.Sub(h.stalledAt) < outageEcho
+	if wasStall && w.Bug != planted.CountsStallsAsFlaps {
 		return false
 	}
 
@@ -47,17 +61,27 @@ func (h *outageHistory) noteReplacement(w *world.World, replacement *record.Assi
 	if w.Bug == planted.ReclaimsAfterFlaps {
 		return false // simulated fault: ignore the count
 	}
-	wasBrief := replacement.AuctionKind == reason.KindSpare && w.Now.Sub(replacement.AcceptedAt) < spareSettles
-	wasStall := wasBrief || w.Now.Sub(h.stalledAt) < outageEcho
-	return len(h.ends) >= flapLimit && !wasStall
+	return len(h.ends) >= flapLimit
 }
 
-// isFromMinority reports whether the replacement's node has just been unreachable, while at least
-// half of the members stayed with this node. A flapping node replaces the tasks of all others, and
-// they must not count that against themselves.
+// isFromMinority reports whether the replacement results from another node's outage. A flapping node
+// replaces the tasks of all others, and they must not count that against themselves.
 func isFromMinority(w *world.World, replacement *record.Assignment) bool {
-	other := w.Node(replacement.Owner())
+	if wasCutOff(w, w.Node(replacement.Owner()), replacement) {
+		return true
+	}
+	if w.Bug == planted.IgnoresAuctioneer {
+		return false // simulated fault: judge by the replacement's node alone
+	}
 
+	// A returning node reaches the others one by one, and can award the tasks of the later ones to the first.
+	auctioneer := w.Nodes[replacement.Auctioneer]
+	return auctioneer != nil && wasCutOff(w, auctioneer, replacement)
+}
+
+// wasCutOff reports whether the other node has just been unreachable, while at least half of the
+// members stayed with this node.
+func wasCutOff(w *world.World, other *world.Node, replacement *record.Assignment) bool {
 	// A member that joined or returned before the other node's outage has stayed, however recently it came.
 	since := w.Now.Add(-outageEcho)
 	replacedDuringOutage := !other.Alive || other.AliveChangedAt.After(replacement.AcceptedAt)

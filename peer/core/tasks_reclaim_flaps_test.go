@@ -54,3 +54,38 @@ func TestOnlyOwnOutagesAreCounted(t *testing.T) {
 		}
 	}
 }
+
+func TestStallsAndForeignAwardsAreNoOutages(t *testing.T) {
+	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	w := &world.World{Self: "self", Now: now, Nodes: map[api.NodeID]*world.Node{
+		"self":     {ID: "self", Member: true, Alive: true},
+		"steady":   {ID: "steady", Member: true, Alive: true},
+		"returned": {ID: "returned", Member: true, Alive: true, AliveChangedAt: now},
+	}}
+
+	for _, tt := range []struct {
+		name       string
+		lastTick   time.Time
+		spareAge   time.Duration
+		auctioneer api.NodeID
+		want       int
+	}{
+		{"an outage", now.Add(-time.Second), 4 * time.Second, "steady", 1},
+		{"an outage after a boot", time.Time{}, 4 * time.Second, "steady", 1},
+		{"a brief outage", now.Add(-time.Second), 2 * time.Second, "steady", 0},
+		{"a pause", now.Add(-10 * time.Second), 8 * time.Second, "steady", 0},
+		{"a pause that leaves the view current", now.Add(-4600 * time.Millisecond), 3 * time.Second, "steady", 0},
+		{"an award by a returning node", now.Add(-time.Second), 4 * time.Second, "returned", 0},
+	} {
+		var history outageHistory
+		history.noteTick(tt.lastTick, now)
+		history.noteReplacement(w, &record.Assignment{
+			Stamp: gossip.Stamp{Major: 2, Mid: "steady"}, AuctionKind: reason.KindSpare,
+			Auctioneer: tt.auctioneer, AcceptedAt: now.Add(-tt.spareAge),
+		})
+
+		if got := len(history.ends); got != tt.want {
+			t.Errorf("%s: got %d outages, want %d", tt.name, got, tt.want)
+		}
+	}
+}

@@ -46,6 +46,7 @@ type oracle struct {
 	failures    map[record.SlotKey][]time.Duration // when starts of a slot failed
 	stays       map[string]api.NodeID              // where slots are that have no reason to move
 	keeps       map[string]bool                    // containers that have no reason to stop
+	originals   map[string]bool                    // containers that have to survive the pause or outage of one node
 	overdue     map[string]time.Duration           // since when something is wrong that may not last
 	knows       map[string]map[*host]bool          // the hosts that have heard of an attempt
 	newest      map[string]gossip.Stamp            // the last attempt at each slot of the job "freeze"
@@ -91,6 +92,7 @@ func newOracle() oracle {
 		newest:      map[string]gossip.Stamp{},
 		unwanted:    map[string]bool{},
 		keeps:       map[string]bool{},
+		originals:   map[string]bool{},
 		dataNodes:   map[string]api.NodeID{},
 		mounts:      map[string][]string{},
 		contents:    map[string]int{},

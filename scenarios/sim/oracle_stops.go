@@ -24,6 +24,7 @@ func (s *Sim) ended(h *host, c *runtime.Container) {
 	}
 	s.checkSurvivesTableLoss(h, c)
 	s.checkNotStopped(h, c)
+	s.checkOriginalStays(h, c)
 	s.checkAttempts(h, c)
 	s.checkUnavailable(c)
 	s.checkKeepsReady(h, c)

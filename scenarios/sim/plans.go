@@ -20,6 +20,8 @@ type Plan struct {
 	noise     noise
 	retention time.Duration
 	forget    time.Duration // after which an absent member does not count; 0 is a week
+	overtime  time.Duration // how long the chaos continues after chaosEnds
+	noLies    bool          // the detector of silence reports only hosts that it has not heard
 	promises
 }
 

@@ -44,7 +44,7 @@ func Run(p Plan, bug Bug, tell func(line string)) Result {
 			}
 		})
 	}
-	if s.runUntil(chaosEnds, s.fine) {
+	if s.runUntil(chaosEnds+p.overtime, s.fine) {
 		s.heal()
 		s.stayBroken(s.plan.Rest)
 		r.Settled = s.settle()

@@ -47,7 +47,7 @@ func (s *Sim) detectsSilence() bool { return s.plan.Seed%2 == 1 }
 // hash, so that they change no other draw of the run.
 func (a *agent) liesAbout(id api.NodeID, at time.Duration) bool {
 	period := int(at / liePeriod)
-	return a.sim.detectsSilence() && world.Rendezvous(a.boot+strconv.Itoa(period), id)%lieOneIn == 0
+	return a.sim.detectsSilence() && !a.sim.plan.noLies && world.Rendezvous(a.boot+strconv.Itoa(period), id)%lieOneIn == 0
 }
 
 // noteSpare checks the record with which a has accepted a slot, if that is for a spare.

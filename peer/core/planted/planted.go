@@ -49,6 +49,10 @@ const (
 	SparesNoOldVersion  // a slot that loses its last good instance waits for the unproven version
 	RoutesByGossipOnly  // a reclaimed task gets no connections until gossip reports its node alive
 	ReclaimsAfterFlaps  // a node takes its stateless tasks back however often it was unreachable
+	CountsStallsAsFlaps // a node counts the pauses of its agent as outages of its link
+	IgnoresAuctioneer   // a node counts a flap although a node that was cut off has auctioned its task
+	ReleasesForRepair   // a repair stops the original task if a bidder still sees its node alive
+	RepairsDuplicates   // the duplicates that a returning node has started are replaced, although their originals run
 	RebalancesUnproven  // calls the new instance of a rebalanced task good as soon as it runs
 	RebalancesAtOnce    // rebalances a task while another one of its job is moving
 

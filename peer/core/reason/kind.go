@@ -49,6 +49,11 @@ func KindOwnerFailed(node string) Kind { return Kind(ownerFailedPrefix + node) }
 
 const ownerFailedPrefix = "owner_failed:"
 
+// FailedOwner returns the node that was passed to [KindOwnerFailed]. For any other kind, ok is false.
+func (k Kind) FailedOwner() (node string, ok bool) {
+	return strings.CutPrefix(string(k), ownerFailedPrefix)
+}
+
 // PresumesOwnerLost reports whether the kind marks an auction that was held because the slot's
 // owner seemed silent or dead. That owner may have been running its task all along.
 func (k Kind) PresumesOwnerLost() bool {

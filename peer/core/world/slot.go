@@ -24,7 +24,7 @@ const (
 
 // When a partition heals, records of owners on the other side arrive before the owners are seen
 // to be alive. A record that changes more than healGap after its owner was last seen is a sign
-// of life, and gossip then gets healWait to confirm it. A reclaim needs no such gap: see isSignOfLife.
+// of life, and gossip then gets healWait to confirm it. Some records need no such gap: see isSignOfLife.
 // A node that returns also gets healWait to report on the tasks that it was starting.
 const (
 	healGap  = 5 * time.Second
@@ -126,8 +126,33 @@ func isSignOfLife(w *World, task *record.Assignment, owner *Node) bool {
 		return changedAt.After(owner.AbsentSince)
 	}
 
+	// A node that was cut off returns with duplicates of the other nodes' tasks. The originals are about to take their slots back,
+	// and their nodes would count another replacement as an outage of their own.
+	if replacesLiveNode(w, task) && w.Bug != planted.RepairsDuplicates {
+		return changedAt.After(owner.AbsentSince)
+	}
+
 	// Any other record may have been on its way when the owner died.
 	return changedAt.Sub(owner.AbsentSince) > healGap
+}
+
+// replacesLiveNode reports whether the task was placed because its previous node seemed silent or dead, while that node responds here.
+func replacesLiveNode(w *World, task *record.Assignment) bool {
+	// The record of a running spare does not name its previous node, so all nodes have to respond.
+	if task.AuctionKind == reason.KindSpare {
+		return w.MembersSilent() == 0
+	}
+
+	name, failed := task.AuctionKind.FailedOwner()
+	if !failed {
+		return false
+	}
+	for id, node := range w.Nodes {
+		if node.Up() && !node.IsSilent() && w.NameOf(id) == name {
+			return true
+		}
+	}
+	return false
 }
 
 // IsReclaimAheadOfGossip reports whether a node that gossip reports dead has just taken the task back. Such a node probably has a

@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -35,6 +37,45 @@ func TestMovedToCopyWaitsForNobody(t *testing.T) {
 			}
 		}
 		if got := w.Condition(j, j.Slot(0)); got != tt.want {
+			t.Errorf("%s: got condition %d, want %d", tt.name, got, tt.want)
+		}
+	}
+}
+
+// A task's record arrives a second after its node was declared dead.
+func TestLateDuplicateWaitsForItsOriginal(t *testing.T) {
+	for _, tt := range []struct {
+		name          string
+		kind          reason.Kind
+		alive, silent bool // the node of the original
+		after         time.Duration
+		want          world.Condition
+	}{
+		{"a spare for a live node", reason.KindSpare, true, false, 0, world.Undecided},
+		{"a spare for a silent node", reason.KindSpare, true, true, 0, world.Unserved},
+		{"a spare that nobody reclaims", reason.KindSpare, true, false, 10 * time.Second, world.Unserved},
+		{"a repair for a live node", reason.KindOwnerFailed("first"), true, false, 0, world.Undecided},
+		{"a repair for a silent node", reason.KindOwnerFailed("first"), true, true, 0, world.Unserved},
+		{"a repair for a dead node", reason.KindOwnerFailed("first"), false, false, 0, world.Unserved},
+		{"no duplicate", "", true, false, 0, world.Unserved},
+	} {
+		node := nodetest.New(t)
+		job := node.Table.Job("web")
+		owner := nodetest.ID("n2")
+		stamp := gossip.Stamp{Major: 2, Mid: string(owner), Writer: string(owner) + ".b1"}
+		task := record.Assignment{Key: job.Slot(0), State: api.Running, AuctionKind: tt.kind, Stamp: stamp}
+		nodetest.Learn(t, node.Core, node.Replica, &task, node.Now)
+
+		first := &world.Node{ID: nodetest.ID("n1"), Member: true, Alive: tt.alive}
+		first.Name = "first"
+		if tt.silent {
+			first.SilentSince = node.Now
+		}
+		w := node.World(node.Now.Add(tt.after))
+		w.Nodes[first.ID] = first
+		w.Nodes[owner] = &world.Node{ID: owner, Member: true, AbsentSince: node.Now.Add(-time.Second)}
+
+		if got := w.Condition(job, task.Key); got != tt.want {
 			t.Errorf("%s: got condition %d, want %d", tt.name, got, tt.want)
 		}
 	}
