@@ -15,7 +15,7 @@ import (
 )
 
 // echoThrough runs a task on server, and returns an address that leads to it through client.
-func echoThrough(ctx context.Context, t *testing.T, l *lab.Lab, client, server *lab.Node) string {
+func echoThrough(ctx context.Context, t testing.TB, l *lab.Lab, client, server *lab.Node) string {
 	t.Helper()
 	job := sleeper("echo", 1)
 	job.Command = []string{tinyProgram(t), "echo", "5432"}
@@ -36,7 +36,7 @@ func echoOn(conn net.Conn, limit time.Duration) error {
 }
 
 // awaitEcho returns the first connection to the address that works.
-func awaitEcho(ctx context.Context, t *testing.T, address string, limit time.Duration) (conn net.Conn) {
+func awaitEcho(ctx context.Context, t testing.TB, address string, limit time.Duration) (conn net.Conn) {
 	t.Helper()
 	eventually(ctx, t, "the task answers", limit, func(context.Context) error {
 		next, err := net.Dial("tcp", address)

@@ -104,14 +104,14 @@ func TestPortForwardProcess(t *testing.T) {
 
 // A forwarding is an orch port-forward that runs.
 type forwarding struct {
-	t      *testing.T
+	t      testing.TB
 	cmd    *exec.Cmd
 	stderr *bufio.Scanner
 	at     []string // its address for each port
 }
 
 // forwardCommand returns orch port-forward for the API of n. The token may be empty.
-func forwardCommand(ctx context.Context, t *testing.T, n *lab.Node, token string, words ...string) *exec.Cmd {
+func forwardCommand(ctx context.Context, t testing.TB, n *lab.Node, token string, words ...string) *exec.Cmd {
 	t.Helper()
 	binary, err := orchBinary()
 	must(t, err)
@@ -121,7 +121,7 @@ func forwardCommand(ctx context.Context, t *testing.T, n *lab.Node, token string
 }
 
 // startForward starts orch port-forward, and waits until its ports are open.
-func startForward(ctx context.Context, t *testing.T, n *lab.Node, token, name string, ports ...string) *forwarding {
+func startForward(ctx context.Context, t testing.TB, n *lab.Node, token, name string, ports ...string) *forwarding {
 	t.Helper()
 	f := &forwarding{t: t, cmd: forwardCommand(ctx, t, n, token, append([]string{name}, ports...)...)}
 	stdout, err := f.cmd.StdoutPipe()

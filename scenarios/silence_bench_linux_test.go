@@ -90,6 +90,124 @@ func unplugInTurn(b *testing.B, nodes int, cfg lab.Config, job api.Job) (took []
 	return took
 }
 
+// BenchmarkUnplugBesideFarNode is BenchmarkUnplug for a LAN with one more node 80 ms away. It waits for
+// the last of many services, so that the far node is almost certainly the coordinator of one.
+func BenchmarkUnplugBesideFarNode(b *testing.B) {
+	const services = 12
+	for _, near := range []int{2, 3} {
+		besideRelease(b, fmt.Sprint("near=", near), func(b *testing.B, cfg lab.Config) {
+			reportRepairs(b, inNewClusters(b, near+1, cfg, func(ctx context.Context, l *lab.Lab) time.Duration {
+				victim, far := l.Nodes()[1], l.Nodes()[near]
+
+				// TCP remembers its shortest round trip, so the far node needs new connections.
+				must(b, l.Terminate(ctx, far))
+				must(b, l.Slow(ctx, far, 80*time.Millisecond))
+				must(b, l.Restart(ctx, far))
+
+				for i := range services {
+					job := smallSleeper(fmt.Sprint("web", i), near)
+					job.Constraints = []string{"node.hostname!=" + far.Name}
+					placeOnePerNode(ctx, b, l, job)
+				}
+				return timeRepair(ctx, b, l, "web", victim)
+			}))
+		})
+	}
+}
+
+// BenchmarkUnplugMost measures the time from the power cut of four of five machines until a single worker runs on the fifth.
+func BenchmarkUnplugMost(b *testing.B) {
+	besideRelease(b, "worker", func(b *testing.B, cfg lab.Config) {
+		reportRepairs(b, inNewClusters(b, 5, cfg, func(ctx context.Context, l *lab.Lab) time.Duration {
+			survivor := others(l, placeWorker(ctx, b, l))[0]
+			return timeRepair(ctx, b, l, "worker", others(l, survivor)...)
+		}))
+	})
+}
+
+// BenchmarkFirstAlert measures the time from a fault among five nodes until the first node lists an alert about a connection.
+func BenchmarkFirstAlert(b *testing.B) {
+	isAboutConnection := func(a api.Alert) bool { return a.Kind == api.AlertNodeCutOff || a.Kind == api.AlertNodeAway }
+	for _, fault := range []struct {
+		name  string
+		begin func(context.Context, *lab.Lab) error
+	}{
+		{"most-off", func(ctx context.Context, l *lab.Lab) error { return l.UnplugHosts(ctx, func() {}, l.Nodes()[1:]...) }},
+		{"broken-link", func(ctx context.Context, l *lab.Lab) error {
+			return l.Cut(ctx, &lab.Cut{From: l.Nodes()[1:2], To: l.Nodes()[2:3], BothWays: true, Loss: lab.Silence})
+		}},
+	} {
+		besideRelease(b, fault.name, func(b *testing.B, cfg lab.Config) {
+			reportRepairs(b, inNewClusters(b, 5, cfg, func(ctx context.Context, l *lab.Lab) time.Duration {
+				calmDown(ctx, b)
+				began := time.Now()
+				must(b, fault.begin(ctx, l))
+
+				return timeUntil(ctx, b, began, func() bool {
+					alerts, err := l.Nodes()[0].Service().(api.Alerter).Alerts(ctx)
+					must(b, err)
+					return slices.ContainsFunc(alerts, isAboutConnection)
+				})
+			}))
+		})
+	}
+}
+
+// inNewClusters takes a measurement in each of plugRounds new clusters, so that no round affects the next.
+func inNewClusters[T any](b *testing.B, nodes int, cfg lab.Config, measure func(context.Context, *lab.Lab) T) (results []T) {
+	for range plugRounds {
+		ctx, l := startUnpluggable(b, nodes, cfg)
+		results = append(results, measure(ctx, l))
+		must(b, l.PowerCut(ctx))
+	}
+	return results
+}
+
+// calmDown waits until no node is new. The wait has a random part, so that a fault has no fixed phase to the timers.
+func calmDown(ctx context.Context, b *testing.B) {
+	must(b, lab.Pause(ctx, 5*time.Second+rand.N(5*time.Second)))
+}
+
+// smallSleeper is like sleeper, but one node has capacity for all tasks of a benchmark.
+func smallSleeper(name string, replicas int) api.Job {
+	job := sleeper(name, replicas)
+	job.Resources = api.Resources{CPUs: 10, Memory: 8 << 20}
+	return job
+}
+
+// placeOnePerNode places the tasks of a job on different nodes, and then lifts that limit for repairs.
+func placeOnePerNode(ctx context.Context, b *testing.B, l *lab.Lab, job api.Job) {
+	limited := job
+	limited.MaxPerNode = 1
+	place(ctx, b, l, l.Nodes()[0], limited, patience)
+
+	_, err := l.Nodes()[0].Service().Put(ctx, job, api.WriteOptions{})
+	must(b, err)
+}
+
+// placeWorker runs a service that has one task and no clients, and returns its node.
+func placeWorker(ctx context.Context, b *testing.B, l *lab.Lab) *lab.Node {
+	place(ctx, b, l, l.Nodes()[0], smallSleeper("worker", 1), patience)
+	return l.NodeByID(tasksOf(ctx, b, l.Nodes()[0], "worker")[0].Node)
+}
+
+// timeRepair unplugs the victims, and returns the time until all tasks whose names have the prefix run on other nodes.
+func timeRepair(ctx context.Context, b *testing.B, l *lab.Lab, prefix string, victims ...*lab.Node) time.Duration {
+	countRunning := func() int {
+		tasks, err := l.Alive()[0].Service().Tasks(ctx, api.TaskFilter{State: api.Running})
+		must(b, err)
+		return len(slices.DeleteFunc(tasks, func(task api.Task) bool {
+			return !strings.HasPrefix(task.Job, prefix) || l.NodeByID(task.Node).Unplugged()
+		}))
+	}
+	calmDown(ctx, b)
+	want := countRunning()
+
+	var began time.Time
+	must(b, l.UnplugHosts(ctx, func() { began = time.Now() }, victims...))
+	return timeUntil(ctx, b, began, func() bool { return countRunning() == want })
+}
+
 // BenchmarkUnplugContainers is BenchmarkUnplug for containers on three machines with their own engines, also with Docker Swarm. The
 // engines are asked, and not the orchestrator.
 func BenchmarkUnplugContainers(b *testing.B) {
@@ -204,7 +322,7 @@ func BenchmarkFalseDeaths(b *testing.B) {
 		besideRelease(b, fault.name, func(b *testing.B, cfg lab.Config) {
 			ctx, l := startUnpluggable(b, nodes, cfg)
 			witness := l.Nodes()[0]
-			place(ctx, b, l, witness, sleeper("web", nodes), patience)
+			placeEvenly(ctx, b, l, witness, sleeper("web", nodes))
 			originals := tasksOf(ctx, b, witness, "web")
 			began := time.Now()
 
