@@ -16,8 +16,8 @@ type WriteOptions struct {
 	// IfNoneMatch lists ETags that the job must not have. With "*", the write fails if there is
 	// a job of that name.
 	IfNoneMatch string
-	// Key is the idempotency key. A request retried with the same key is applied only once, on any node and after any error. A different
-	// request with the same key fails with KeyReused. Nodes remember the last few keys of each job.
+	// Key is the idempotency key. A request retried with the same key is applied only once, unless a partition separates the nodes that
+	// receive it. A different request with the same key fails with KeyReused. Nodes remember the last few keys of each job.
 	Key string
 	// Format applies to Put. It is the newest job format that the client supports, or 0 for this version's newest format. Fields of later
 	// formats keep their stored values if they are missing or empty in the request.

@@ -51,5 +51,5 @@ func TestAPIPage(t *testing.T) {
 	run(recipe(t, "api.md", "Update", 1), `"image":"nginx:1.28"`, `"replicas":2`)
 	run(recipe(t, "api.md", "Remove", 1), reached)
 	run(recipe(t, "api.md", "Store a secret", 1), `"name":"demo_password"`)
-	run(recipe(t, "api.md", "Run a batch job", 1), reached, "Hello from Docker")
+	run(recipe(t, "api.md", "Run a batch job", 1), reached, `"exit_code":0`, "Hello from Docker")
 }

@@ -30,7 +30,7 @@ var requestHeaders = map[string]struct {
 	"Orch-Digest": {object{"type": "string", "enum": []string{"keep"}},
 		"with keep, a digest that is missing or empty is left unresolved, and no registry is queried"},
 	"Idempotency-Key": {object{"type": "string", "maxLength": 255},
-		"identifies the request; a request that is sent again with the same key, to any node, is carried out only once"},
+		"identifies the request; a request that is sent again with the same key, to any node, is carried out only once, unless a partition separates the two nodes. A job remembers its last 14 keys"},
 }
 
 // examples has a value of each type in an answer, by the name of its schema. Routes have those of requests.
@@ -309,6 +309,12 @@ func answers(s schemas, rt rest.Route) object {
 	if rt.Write {
 		heads = append(heads, "Orch-Durable", "Orch-Existed", "Orch-Refused", "Orch-Unresolved", "Warning")
 	}
+	if !rt.Write && rt.Method != http.MethodGet {
+		heads = append(heads, "Orch-Durable", "Warning")
+	}
+	if rt.Ordered {
+		heads = append(heads, "Orch-Consistency")
+	}
 	if slices.Contains(rt.Query, "limit") {
 		heads = append(heads, "Link")
 	}
@@ -378,7 +384,8 @@ func headers() object {
 		"ETag":             "the version of the job; for other responses, the same as Orch-Revision",
 		"Link":             "the next page, if there are more than limit",
 		"Location":         "the path of the job",
-		"Orch-Durable":     "how many nodes have the write on disk, and how many must have it for it to be safe: 3/3",
+		"Orch-Consistency": "ordered, if the request behaved as on a single server; otherwise unordered; reason=timeout (or membership, minority, older-node). Errors can have it too. A read that sends this header with the value local gets the node's own view",
+		"Orch-Durable":     "how many nodes have the write on disk, and how many must have it for it to be safe: 3/3. Except for jobs, it can be missing if the cluster state has not changed",
 		"Orch-Existed":     "true if nothing was written, because the job was already up to date",
 		"Orch-Node":        "the responding node: vps1;id=8Qm3vT4k",
 		"Orch-Refused":     "the registry's error message, percent-encoded, if the image requires a different login",

@@ -20,6 +20,7 @@ type Route struct {
 	Example                 string      // of the body
 	Parameters              []Parameter // of the query
 	Roles                   []api.Role  // that may use the route, at least for some objects
+	Ordered                 bool        // the answer can have Orch-Consistency
 }
 
 // Routes returns all routes.
@@ -27,7 +28,8 @@ func Routes() []Route {
 	var list []Route
 	for _, rt := range routes() {
 		list = append(list, Route{rt.id, rt.method, rt.path, rt.about, rt.queryNames(), rt.mediaTypes(),
-			rt.in, rt.optional, rt.archive, rt.out, rt.status, rt.write, rt.fails, rt.example, exported(rt.query...), rolesOf(rt)})
+			rt.in, rt.optional, rt.archive, rt.out, rt.status, rt.write, rt.fails, rt.example, exported(rt.query...), rolesOf(rt),
+			rt.kind() != 0 || rt.id == createToken.id || rt.id == removeToken.id})
 	}
 	return list
 }

@@ -61,6 +61,12 @@ func (m *Membership) lateThreshold() time.Duration {
 	return m.cfg.Profile.memberlist().ProbeTimeout / 4
 }
 
+// Lateness returns the longest time by which this node's timers have recently been late, including a pause that has only just ended.
+func (m *Membership) Lateness() time.Duration {
+	m.noteLateness()
+	return m.overload.Lateness()
+}
+
 // IsOverloaded reports whether this node is overloaded: one of its timers recently fired later than lateThreshold.
 func (m *Membership) IsOverloaded() bool { return m.overload.Lateness() > m.lateThreshold() }
 

@@ -28,6 +28,13 @@ func DecodePushFrame(b []byte) ([]gossip.Record, error) {
 	return r.Records, r.check()
 }
 
+// ServeLookup responds to the frame of a lookup from a synced peer whose boot is "b".
+func (r *Replica) ServeLookup(ctx context.Context, frame []byte) ([]gossip.Record, error) {
+	r.markSynced(&syncRun{peer: "other", boot: "b"})
+	reply, err := r.handleLookup(ctx, "other", frame)
+	return reply.Records, err
+}
+
 // EncodePush returns the frame of a push from a boot. A durable one waits for the disk.
 func EncodePush(boot string, durable bool, recs ...gossip.Record) []byte {
 	b, err := json.Marshal(pushRequest{Min: wire.MinVersion, Max: wire.MaxVersion, Boot: boot, Durable: durable, Records: recs})

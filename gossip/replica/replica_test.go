@@ -327,6 +327,22 @@ func FuzzPushFrame(f *testing.F) {
 	})
 }
 
+func FuzzLookupFrame(f *testing.F) {
+	f.Add([]byte(`{"boot":"b","topic":{"name":"web","keys":["j/web"],"prefixes":["a/web/"]},"versions":[1],"lock":"b/1","wait":1}`))
+	f.Add([]byte(`{"boot":"b","topic":{"name":"web"},"delivery":true,"lock":"b/1","records":[{}]}`))
+	f.Add([]byte(`{"boot":"b","topic":{"prefixes":["","","","","","","","",""]},"sum":0}`))
+	f.Add([]byte(`{"boot":"unsynced","topic":{"prefixes":[""]}}`))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		n := newNode(t, func(*replica.Config) {})
+		testkit.Must(t, n.PutAsync(jobRecord("web", 7, 1, "n")))
+
+		recs, err := n.ServeLookup(t.Context(), b)
+		if err != nil && (len(recs) > 0 || len(err.Error()) > 400) { // it is sent back to the peer
+			t.Errorf("got %d records with the error %.500v, want none and a short error", len(recs), err)
+		}
+	})
+}
+
 // While OnChange is slow, changes wait in memory. Once they are delivered, they must not be held
 // any longer.
 func TestDeliveredChangesAreFreed(t *testing.T) {

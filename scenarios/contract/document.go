@@ -140,7 +140,13 @@ func (o *Operation) mandatory(name string, status int) bool {
 	if o.Parameters.GetByInAndName("query", "dry_run") != nil && status == http.StatusOK {
 		return name == "Orch-Node" || name == "Orch-View"
 	}
-	optional := []string{"Link", "Orch-Existed", "Orch-Log-Faults", "Orch-Log-Unreachable", "Orch-Refused", "Orch-Unresolved", "Warning"}
+	if name == "Orch-Durable" {
+		return o.Parameters.GetByInAndName("header", "Idempotency-Key") != nil // only the write of a job always has it
+	}
+
+	optional := []string{
+		"Link", "Orch-Consistency", "Orch-Existed", "Orch-Log-Faults", "Orch-Log-Unreachable", "Orch-Refused", "Orch-Unresolved", "Warning",
+	}
 	return !slices.Contains(optional, name)
 }
 

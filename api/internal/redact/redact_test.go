@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/consistency"
 	"github.com/exitae337/orchestergo/api/internal/redact"
 	"github.com/exitae337/orchestergo/api/testkit"
 )
@@ -44,6 +45,27 @@ func blog() api.Job {
 
 func readerFor(t testing.TB, who api.Token) *redact.Reader {
 	return redact.NewReader(t.Context(), oneJob{job: blog()}, who, "key")
+}
+
+// removedJob is a cluster whose only job was removed.
+type removedJob struct {
+	oneJob
+	consistencyNode
+}
+
+type consistencyNode = consistency.Node // api.Service has a method named Node
+
+func (removedJob) RemovedJob(name string) (api.Job, bool) { return blog(), name == blog().Name }
+
+func TestRemovedJobStaysInItsProject(t *testing.T) {
+	const failed = "post_start failed: sh exited with code 3: "
+	for want, who := range map[string]api.Token{failed + "output": owner, failed + api.Hidden: stranger} {
+		reader := redact.NewReader(t.Context(), removedJob{}, who, "key")
+		got := redact.Apply(reader, api.Event{Job: "blog-web", Message: failed + "output"})
+		if got.Message != want {
+			t.Errorf("projects %v: got %q, want %q", who.Projects, got.Message, want)
+		}
+	}
 }
 
 func TestMessages(t *testing.T) {

@@ -49,3 +49,23 @@ func TestLostChangesAreVoid(t *testing.T) {
 		})
 	}
 }
+
+func TestCommandWarnsOfAWriteOnTooFewNodes(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 3, Silent: true}, func(t *testing.T, c *peertest.Cluster) {
+		node := c.Nodes[0].Agent.ServeAPI()
+		check := func(command string, want int) {
+			t.Helper()
+			result := runOn(t, node, command)
+			result.Want(t, exit.Done)
+			if got := strings.Count(result.Err, "is stored on only 2 of 3 nodes"); got != want {
+				t.Errorf("orch %s: got %d warnings, want %d:\n%s", command, got, want, result.Err)
+			}
+		}
+
+		check("api-token create ci --role read", 0)
+		c.Kill(c.Nodes[2])
+		c.Pass(time.Minute)
+		check("api-token rm ci", 1)
+		check("run -d --driver process --name web -- run", 1)
+	})
+}
