@@ -91,13 +91,14 @@ func TestClusterWriteWaitsForDisks(t *testing.T) {
 	})
 }
 
-// A node that has missed two versions of a job writes one that loses on the other disks. It is not acknowledged.
+// A node that has missed two versions of a job, and cannot look them up, writes one that loses on the other disks. It is not acknowledged.
 func TestClusterWriteOfANodeThatIsBehind(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
 		behind, other := c.Nodes[0], c.Nodes[1]
 		c.Run(time.Minute, peertest.Service("web", 4))
 		endSyncs(c)
 		behind.Agent.Intercept(replica.PushProtocol, peertest.Reset)
+		c.Intercept(replica.LookupProtocol, peertest.Reset)
 		c.Scale(other, "web", 3)
 		c.Scale(other, "web", 2)
 		c.Refused(api.Stale)(behind.Agent.Scale(t.Context(), "web", 1, api.WriteOptions{}))

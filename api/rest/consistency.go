@@ -94,12 +94,12 @@ func setOutcome(h http.Header, status int, outcome consistency.Outcome) {
 func (c *Client) ReadLocally() { c.readsLocally = true }
 
 // Durability returns how safely the least safe of the client's writes was stored, or the zero value if no node has reported any. It leaves
-// out job writes, which return their own durability, and project locks, which expire.
+// out job writes, which return their own durability, and the locks and releases that accompany every deploy.
 func (c *Client) Durability() api.Durability { return c.writes.Outcome().Durability }
 
 // noteDurability remembers what a response of the route says for [Client.Durability].
 func (c *Client) noteDurability(rt route, h http.Header) {
-	if rt.write || rt.id == lockProject.id || h.Get(headerDurable) == "" {
+	if rt.write || rt.kind() == consistency.Project || h.Get(headerDurable) == "" {
 		return
 	}
 	written := getWritten(h)

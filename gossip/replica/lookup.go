@@ -44,7 +44,7 @@ const (
 type Lookup struct {
 	Late      bool // an arbiter did not give its full response in time
 	Disputed  bool // an arbiter ranks the nodes differently
-	Confirmed bool // another node has responded, and considers itself an arbiter
+	Confirmed bool // this node has the records of another node that considers itself an arbiter
 
 	began   time.Time
 	once    sync.Once
@@ -74,7 +74,6 @@ type arbiterResult struct {
 	id           peer.ID
 	expectedRank int
 	rank         int // in the arbiter's own view
-	responded    bool
 	complete     bool
 }
 
@@ -85,8 +84,17 @@ func (r *Replica) LookUp(topic gossip.Topic, purpose Purpose, wait time.Duration
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
 
-	arbiters := slices.DeleteFunc(r.ranking(topic), r.isOverdue)
-	arbiters = arbiters[:min(len(arbiters), arbiterCount)]
+	// The next node stands in for an arbiter that is known to be late.
+	var arbiters []peer.ID
+	for _, id := range r.ranking(topic) {
+		switch {
+		case len(arbiters) == arbiterCount:
+		case r.isOverdue(id):
+			l.Late = true
+		default:
+			arbiters = append(arbiters, id)
+		}
+	}
 
 	results := make(chan arbiterResult, len(arbiters))
 	for rank, id := range arbiters {
@@ -103,15 +111,17 @@ func (r *Replica) LookUp(topic gossip.Topic, purpose Purpose, wait time.Duration
 		case <-ctx.Done():
 		}
 
-		l.Late = l.Late || !result.complete
-		if result.responded {
-			l.Disputed = l.Disputed || result.rank != result.expectedRank
-			l.Confirmed = l.Confirmed || result.id != r.self && result.rank < arbiterCount
+		if !result.complete {
+			l.Late = true
+			continue
 		}
+		l.Disputed = l.Disputed || result.rank != result.expectedRank
+		l.Confirmed = l.Confirmed || result.id != r.self && result.rank < arbiterCount
 	}
 
 	if !r.awaitCallbacks(ctx) {
 		l.Late = true
+		l.Confirmed = false // the caller would decide by what it knew before
 	}
 	return l
 }
@@ -151,7 +161,7 @@ func (q query) run(ctx context.Context, results chan<- arbiterResult) {
 	}
 
 	reply, lacking, err := q.compare(ctx, req)
-	result := arbiterResult{id: q.arbiter, expectedRank: q.rank, rank: reply.Rank, responded: err == nil}
+	result := arbiterResult{id: q.arbiter, expectedRank: q.rank, rank: reply.Rank}
 	result.complete = err == nil && !reply.Locked && !reply.Truncated
 
 	switch q.purpose {

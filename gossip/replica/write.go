@@ -118,11 +118,16 @@ func (r *Replica) runCallbacks(e replicaEvent) {
 
 // awaitCallbacks waits until OnChange has seen all changes so far. It returns false if ctx ends first.
 func (r *Replica) awaitCallbacks(ctx context.Context) bool {
-	delivered := make(chan struct{})
 	r.mu.Lock()
+	if !r.delivering && len(r.events) == 0 {
+		r.mu.Unlock()
+		return true
+	}
+
+	// Whoever has queued the earlier events delivers this one too.
+	delivered := make(chan struct{})
 	r.queueEvent(replicaEvent{delivered: delivered})
 	r.mu.Unlock()
-	r.deliverEvents()
 
 	select {
 	case <-delivered:

@@ -224,7 +224,7 @@ func TestOrderingCostsLittleTime(t *testing.T) {
 		resume := holdStreams(c, arbiter, replica.LookupProtocol)
 		node.do("POST /v1/jobs/web/restart", nil).want(200, "unordered; reason=timeout").within(500 * time.Millisecond)
 		c.Pass(slack)
-		node.do("GET /v1/jobs/web", nil).want(200, "unordered; reason=membership").within(slack)
+		node.do("GET /v1/jobs/web", nil).want(200, "unordered; reason=timeout").within(slack)
 		resume()
 		c.Pass(time.Second)
 		node.do("GET /v1/jobs/web", nil).want(200, isOrdered, `"generation":3`).within(slack)
@@ -233,6 +233,23 @@ func TestOrderingCostsLittleTime(t *testing.T) {
 		c.Split([]*peertest.Node{arbiter})
 		c.Pass(4 * time.Second)
 		node.do("GET /v1/jobs/web", nil).want(200).within(slack)
+	})
+}
+
+// After a start, a node may have missed a retry, and the only node that knows of it can be slow too.
+func TestWriteAfterAStartAwaitsAnotherNode(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
+		c.Pass(15 * time.Second)
+		c.Kill(c.Nodes[1:]...)
+		c.Nodes[1].Start()
+		c.Within(time.Minute, "n1 is ready", peertest.Is(func() bool { return c.Nodes[1].Agent.Ready(t.Context()) == nil }, true))
+
+		time.AfterFunc(1500*time.Millisecond, holdStreams(c, c.Nodes[0], replica.LookupProtocol))
+		node := curl{t, c.Nodes[1].Agent.ServeAPI()}
+		reply := node.do("POST /v1/jobs", peertest.Service("web", 0)).want(202)
+		if reply.took < 1500*time.Millisecond {
+			t.Errorf("the write took %v, want it to wait 1.5s for the other node", reply.took)
+		}
 	})
 }
 

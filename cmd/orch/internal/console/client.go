@@ -68,7 +68,7 @@ func WarnOfConnection(report output.Reporter, c Client) {
 	}
 
 	if w, ok := c.(interface{ Durability() api.Durability }); ok {
-		progress.WarnOfDurability(report, "the result", w.Durability())
+		progress.WarnOfDurability(report, "this change", w.Durability())
 	}
 }
 
