@@ -56,7 +56,7 @@ type Bid struct {
 	SearchFailed bool `json:"search_failed,omitempty"`
 	// Preemptions are offers to run more instances than fit, by stopping other tasks.
 	Preemptions []Preemption `json:"preemptions,omitempty"`
-	// Spare is the memory of the node that is neither reserved nor in use. It is set if [Call.TaskSize] is. Up to 0.8.0, some node also had to use more than was reserved.
+	// Spare is the memory of the node that is neither reserved nor in use. It is set only if the call has a size.
 	Spare api.Bytes `json:"spare,omitempty"`
 	// Contested reports that the first instance would use capacity that another service needs just as urgently. See
 	// [Withholding.ExceptFirst].
@@ -65,7 +65,7 @@ type Bid struct {
 	Interrupts bool `json:"interrupts,omitempty"`
 	// Assumed reports that the bid takes [Call.Assumed] into account.
 	Assumed bool `json:"assumed,omitempty"`
-	// Headroom is [Bidder.Headroom]. It is set only if the call has a size.
+	// Headroom is [Bidder.Headroom]. It is set only if the call has a size. Up to 0.8.0, some node also had to use more than was reserved.
 	Headroom float64 `json:"headroom,omitempty"`
 }
 

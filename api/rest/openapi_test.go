@@ -389,9 +389,10 @@ func headers() object {
 		"WWW-Authenticate": "Bearer",
 		"Warning":          "199: how many nodes have the write on disk so far; 299: a task will not get its newest data",
 
-		"Orch-Log-Unreachable": "up to 32 nodes whose lines are missing, because they were known to be unreachable when the response began: n2, n5",
-		"Orch-Log-Faults": "sent as a trailer after text: up to 100 tasks whose lines are missing for any reason, as in n2: web.2: node unreachable. " +
-			"JSON lines have entries with an error instead",
+		"Orch-Log-Unreachable": "up to 32 nodes whose lines are missing, " +
+			"because they were known to be unreachable when the response began: n2, n5",
+		"Orch-Log-Faults": "sent as a trailer after text: up to 100 tasks whose lines are missing for any reason, " +
+			"as in n2: web.2: node unreachable. JSON lines have entries with an error instead",
 	} {
 		all[name] = object{"description": about, "schema": object{"type": "string"}}
 	}

@@ -89,35 +89,37 @@ func TestResumingAtAnotherNode(t *testing.T) {
 			want: reset,
 		},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			a, b := events.NewLog("a", time.Now(), nil), events.NewLog("b", time.Now(), nil)
-			observe("old", a, b)
-			tickFor(60, a, b)
-			observe("overtaken", b)
-			tickFor(10, a, b)
-			if tt.a != nil {
-				tt.a(a)
-				b.NoteTick(true, 0)
-			}
-			observe("last", a, b)
-			_, lastID := page(t, a, api.EventFilter{})
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				a, b := events.NewLog("a", time.Now(), nil), events.NewLog("b", time.Now(), nil)
+				observe("old", a, b)
+				tickFor(60, a, b)
+				observe("overtaken", b)
+				tickFor(10, a, b)
+				if tt.a != nil {
+					tt.a(a)
+					b.NoteTick(true, 0)
+				}
+				observe("last", a, b)
+				_, lastID := page(t, a, api.EventFilter{})
 
-			if tt.b != nil {
-				tt.b(b)
-			}
-			observe("new", b)
-			f := api.EventFilter{After: lastID, Types: []api.EventType{"job"}}
-			if tt.edit != nil {
-				tt.edit(&f)
-			}
+				if tt.b != nil {
+					tt.b(b)
+				}
+				observe("new", b)
+				f := api.EventFilter{After: lastID, Types: []api.EventType{"job"}}
+				if tt.edit != nil {
+					tt.edit(&f)
+				}
 
-			uids, _ := page(t, b, f)
-			if slices.Index(uids, reset) == 0 {
-				uids = uids[:1]
-			}
-			if got := strings.Join(uids, " "); got != tt.want {
-				t.Errorf("%s: got %q, want %q", name, got, tt.want)
-			}
+				uids, _ := page(t, b, f)
+				if slices.Index(uids, reset) == 0 {
+					uids = uids[:1]
+				}
+				if got := strings.Join(uids, " "); got != tt.want {
+					t.Errorf("got %q, want %q", got, tt.want)
+				}
+			})
 		})
 	}
 }

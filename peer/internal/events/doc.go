@@ -9,6 +9,6 @@
 // # Resuming at another node
 //
 // Nodes see changes in different orders, so an event's number means nothing to another node. An ID therefore also has the time at which its
-// node saw the event (see cursor.go), and another node replays its own events from shortly before that time. That leaves no gap if the first
+// node saw the event (see cursor.go). Another node replays its own events from shortly before that time. That leaves no gap if the first
 // node was in sync with the cluster at that time, and the second has been ever since (see coverage.go). Otherwise the reader gets a reset.
 package events

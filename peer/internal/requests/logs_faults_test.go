@@ -40,7 +40,8 @@ func TestClusterLogsNameUnreachableNodes(t *testing.T) {
 			header := res.Header.Get("Orch-Log-Unreachable")
 			faults := strings.Count(string(body)+res.Trailer.Get("Orch-Log-Faults"), "node unreachable")
 			if res.StatusCode != http.StatusOK || header != wantHeader || faults != wantFaults {
-				t.Errorf("%s as %s: got %s, %q and %d faults; want 200, %q and %d", query, accept, res.Status, header, faults, wantHeader, wantFaults)
+				t.Errorf("%s as %s: got %s, %q and %d faults; want 200, %q and %d",
+					query, accept, res.Status, header, faults, wantHeader, wantFaults)
 			}
 		}
 		check("tail=all", "text/plain", "", 0)
