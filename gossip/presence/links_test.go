@@ -159,6 +159,17 @@ func TestWhichFaultsCloseConnections(t *testing.T) {
 	}
 }
 
+func TestBrokenLinkOfAnIdleConnectionIsFound(t *testing.T) {
+	for i := range 3 {
+		inLinkedCluster(t, 4, func(t *testing.T, sim *memnet.Net, nodes []*linkedNode) {
+			a, b := nodes[i], nodes[(i+1)%3]
+			conn := a.mainConn(b)
+			sim.Cut(a.name, b.name)
+			within(t, 10*time.Second, "the connection is closed", conn.IsClosed)
+		})
+	}
+}
+
 func TestIdleConnectionToADeadMachineIsReset(t *testing.T) {
 	for _, count := range []int{2, 3, 8} {
 		inLinkedCluster(t, count, func(t *testing.T, sim *memnet.Net, nodes []*linkedNode) {

@@ -76,6 +76,7 @@ type Membership struct {
 	timerDue       atomic.Pointer[time.Time] // when the timer of measureLateness should fire
 	missedGossip   atomic.Bool               // this node has paused, and has not asked other members for their state since
 	exchanges      *rate.Limiter             // see exchangeState
+	probes         probeWatch
 	nudgedAll      atomic.Pointer[time.Time] // see nudgeAll
 	restarts       sync.Map                  // of *restartWatch, by node ID
 	clonesHeard    sync.Map                  // of time.Time, by Serf name: the last announcement of each clone

@@ -5,8 +5,10 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/memberlist"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 
@@ -23,6 +25,9 @@ const (
 	missedAfter   = 200 * time.Millisecond // without a packet, before an unanswered keepalive counts
 	nudgeTime     = 700 * time.Millisecond // in which TCP sends a segment three times
 	idleLooks     = 10                     // an idle connection is read once in so many looks, for its slow keepalives
+
+	probeOverdue     = 1250 * time.Millisecond // without an answered probe, of which Serf sends one a second
+	maxProbedMembers = 10                      // in a larger cluster, the slow keepalives find a broken link about as soon as Serf's probes
 )
 
 // PulseFunc returns the pulse of a connection, or nil if it has none.
@@ -96,6 +101,23 @@ func (m *Membership) takesPart(mem members.Member) bool {
 	return mem.ID != m.cfg.ID && mem.Status == members.Alive && m.cfg.KnowsSilence(mem.Tags)
 }
 
+// A probeWatch notices when one of Serf's probes gets no direct answer. Serf then asks other members, and reports nothing if they get one.
+type probeWatch struct{ answeredAt atomic.Pointer[time.Time] }
+
+// AckPayload implements [memberlist.PingDelegate].
+func (*probeWatch) AckPayload() []byte { return nil }
+
+// NotifyPingComplete implements [memberlist.PingDelegate].
+func (p *probeWatch) NotifyPingComplete(*memberlist.Node, time.Duration, []byte) {
+	p.answeredAt.Store(new(time.Now()))
+}
+
+// takeFailure reports whether a probe has failed, once for each series of failures.
+func (p *probeWatch) takeFailure() bool {
+	last := p.answeredAt.Load()
+	return last != nil && time.Since(*last) > probeOverdue && p.answeredAt.CompareAndSwap(last, nil)
+}
+
 // A pulseWatch has the pulses and the neighbours of this node. Only one goroutine calls its methods.
 type pulseWatch struct {
 	m          *Membership
@@ -119,6 +141,11 @@ func (w *pulseWatch) look(ctx context.Context) {
 		w.choose()
 		maps.DeleteFunc(w.pulses, func(c network.Conn, _ p2p.Pulse) bool { return c.IsClosed() })
 		maps.DeleteFunc(w.lastMiss, func(_ peer.ID, b missedBeat) bool { return !b.lasts() })
+	}
+
+	// A failed probe is the first sign that the link of an idle connection has broken.
+	if m.probes.takeFailure() && len(m.livingOthers()) < maxProbedMembers {
+		m.nudgeAll()
 	}
 
 	w.looks++

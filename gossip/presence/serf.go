@@ -45,6 +45,7 @@ func (m *Membership) serfConfig(transport memberlist.Transport) *serf.Config {
 	list := p.memberlist()
 	list.Transport = transport
 	list.Merge, list.Alive = versionFilter{m}, versionFilter{m}
+	list.Ping = &m.probes
 	list.BindPort = m.cfg.Port
 	list.AdvertisePort = cmp.Or(m.cfg.AdvertisePort, m.cfg.Port)
 	list.AdvertiseAddr = cmp.Or(m.cfg.Advertise.Unmap(), boundAddr(m.cfg.Bind), loopback).String()

@@ -1,7 +1,6 @@
 package alerts
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -13,9 +12,6 @@ import (
 // cutOffAfter is how long a node may be alive in gossip without a connection to this one.
 const cutOffAfter = 30 * time.Second
 
-// relayedAfter is how long a relay may replace a direct connection. A node that returns from an outage can be relayed for a moment.
-const relayedAfter = 3 * time.Second
-
 // Links tracks this node's broken links. A link is broken if gossip considers the other node alive but no connection to it responds, or if
 // a relay has replaced a failed direct connection. The zero value is ready to use.
 type Links struct {
@@ -25,13 +21,12 @@ type Links struct {
 
 // A linkOutage tracks a broken link to one boot of a node.
 type linkOutage struct {
-	boot         string
-	duration     time.Duration // counts only time when the node is alive; a firewalled node alternates between dead and alive
-	relayedSince time.Time     // zero unless a relay replaces the link
+	boot     string
+	duration time.Duration // counts only time when the node is alive; a firewalled node alternates between dead and alive
 }
 
 // Observe updates the state of this node's links to the other members, and returns a condition for each link that has been broken for at
-// least cutOffAfter, or relayed for relayedAfter.
+// least cutOffAfter, or that a relay has replaced.
 func (l *Links) Observe(w *world.World, connected func(api.NodeID) bool) (out []Condition) {
 	broken := map[api.NodeID]linkOutage{}
 	for id, node := range w.Nodes {
@@ -46,20 +41,11 @@ func (l *Links) Observe(w *world.World, connected func(api.NodeID) bool) (out []
 		}
 
 		duration := l.outageDuration(node, w.Now)
-		outage := linkOutage{boot: node.Boot, duration: duration}
+		broken[id] = linkOutage{boot: node.Boot, duration: duration}
 
 		// A node that responds through a relay is neither dead nor stalled, so the fault is known to be in the link.
-		isRelayed := node.Alive && node.LinkBroken && connected(id)
-		if isRelayed {
-			outage.relayedSince = w.Now
-			if l.wasBroken(node) {
-				outage.relayedSince = cmp.Or(l.broken[id].relayedSince, w.Now)
-			}
-		}
-		broken[id] = outage
-
-		staysRelayed := isRelayed && w.Now.Sub(outage.relayedSince) >= relayedAfter
-		if duration >= cutOffAfter || staysRelayed {
+		isBypassed := node.Alive && connected(id) && node.LinkBroken
+		if duration >= cutOffAfter || isBypassed {
 			out = append(out, Condition{Fact: BrokenLink{To: id, Boot: node.Boot}, Since: w.Now.Add(-duration)})
 		}
 	}

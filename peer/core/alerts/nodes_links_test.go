@@ -10,13 +10,11 @@ import (
 )
 
 func TestWhenALinkCountsAsBroken(t *testing.T) {
-	// Each letter is a check, five seconds after the previous one. The link is direct (d), relayed (r) or has no connection (n), or its
-	// relayed connection is lost (l). An exclamation mark stands for a condition.
+	// Each letter is a check, five seconds after the previous one. The link is direct (d) or relayed (r), has no connection (n),
+	// or has lost its relay (l). An exclamation mark stands for a condition.
 	for checks, want := range map[string]string{
-		"drrrd":    "..!!.",
-		"drdrd":    ".....",
-		"dnnrd":    ".....",
-		"drlld":    ".....",
+		"dnrrd":    "..!!.",
+		"drlld":    ".!...",
 		"dnnnnnnn": ".......!",
 	} {
 		var links alerts.Links
@@ -26,8 +24,8 @@ func TestWhenALinkCountsAsBroken(t *testing.T) {
 		var got []byte
 		for _, state := range checks {
 			w.Now = w.Now.Add(5 * time.Second)
-			node.LinkBroken = state == 'r' || state == 'l'
-			conditions := links.Observe(w, func(api.NodeID) bool { return state == 'd' || state == 'r' })
+			node.LinkBroken = state != 'd' && state != 'n'
+			conditions := links.Observe(w, func(api.NodeID) bool { return state != 'n' && state != 'l' })
 			got = append(got, ".!"[len(conditions)])
 		}
 		if string(got) != want {
