@@ -78,8 +78,8 @@ func measurePause(ctx context.Context, b *testing.B, l *lab.Lab, length time.Dur
 	originals, err := l.Instances(ctx)
 	must(b, err)
 
-	resume := stall(ctx, b, l, victim)
 	began := time.Now()
+	resume := stall(ctx, b, l, victim)
 	cost := pauseCost{duplicated: map[string]bool{}}
 
 	// Like a connection pool, the client waits on its open connection, and opens others once that is reset.
