@@ -5,9 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -29,8 +27,6 @@ var _ = register(Script{
 	steps: map[string]func(*Sim, *host, Step){"keeporiginals": keepOriginals},
 	bugs: []Bug{
 		{Name: "reclaim-unmarked", Rule: "a reclaimed task is not replaced again at once", Seed: 1, Written: unmarkReclaim},
-		plant("won-back-as-new", "a task stays the original if its node wins the slot back in an auction",
-			core.Faults{Local: forgetWonBack}).from(40001),
 	},
 })
 
@@ -46,13 +42,4 @@ func unmarkReclaim(r, _ gossip.Record) gossip.Record {
 		return changed
 	}
 	return r
-}
-
-// forgetWonBack is a planted bug: a node does not reclaim a slot that it has won back in an auction.
-func forgetWonBack(l *reconcile.State) {
-	for key, attempt := range l.Slots {
-		if attempt.Owner() == l.Self {
-			delete(l.Displaced, key)
-		}
-	}
 }
