@@ -13,7 +13,6 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/historytest"
 	"github.com/exitae337/orchestergo/scenarios/lab"
-	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // TestRetriesDuringAStall stops an agent for so long that the others close its connections. The requests that it then finds in its
@@ -79,24 +78,20 @@ func retryDuring(ctx context.Context, t testing.TB, l *lab.Lab, clients int, inj
 	return result
 }
 
-// forBothBuilds runs a benchmark for this build and for the last release.
-func forBothBuilds(b *testing.B, name string, run func(b *testing.B, cfg lab.Config, isRelease bool)) {
-	cfg := roomy()
+// onRoomyLAN gives the nodes of a lab the timing of a real cluster, and the capacity of [roomy].
+func onRoomyLAN(cfg lab.Config) lab.Config {
 	cfg.Profile = "lan"
-	b.Run(name+"/build", func(b *testing.B) { run(b, cfg, false) })
-	b.Run(name+"/release", func(b *testing.B) {
-		program := releasetest.Latest.Binary(b)
-		cfg.BinaryOf = func(string) string { return program }
-		run(b, cfg, true)
-	})
+	cfg.Resources = roomy().Resources
+	return cfg
 }
 
 // BenchmarkHistories counts the anomalies that clients see if they send each request to a random node. It fails if this build has any.
 func BenchmarkHistories(b *testing.B) {
 	for _, nodes := range []int{5, 20} {
-		forBothBuilds(b, fmt.Sprint("nodes=", nodes), func(b *testing.B, cfg lab.Config, isRelease bool) {
+		besideRelease(b, fmt.Sprint("nodes=", nodes), func(b *testing.B, cfg lab.Config) {
+			isRelease := cfg.BinaryOf != nil
 			ctx := deadline(b, 5*time.Minute)
-			l := startWithTasks(ctx, b, nodes, cfg)
+			l := startWithTasks(ctx, b, nodes, onRoomyLAN(cfg))
 
 			wrong := 0
 			for seed := range uint64(10) {
@@ -116,9 +111,10 @@ func BenchmarkHistories(b *testing.B) {
 		})
 	}
 
-	forBothBuilds(b, "faults", func(b *testing.B, cfg lab.Config, isRelease bool) {
+	besideRelease(b, "faults", func(b *testing.B, cfg lab.Config) {
+		isRelease := cfg.BinaryOf != nil
 		ctx := deadline(b, 5*time.Minute)
-		l := startWithTasks(ctx, b, 5, cfg)
+		l := startWithTasks(ctx, b, 5, onRoomyLAN(cfg))
 		got := retryDuring(ctx, b, l, 4, func() {
 			for i, stall := range []time.Duration{2 * time.Second, 4 * time.Second, 15 * time.Second} {
 				stallAgent(ctx, b, l, l.Nodes()[i], stall)
@@ -143,11 +139,11 @@ func BenchmarkHistories(b *testing.B) {
 
 // benchmarkDistantNode measures requests and deploys on five nodes, of which the last is 80 ms away. It sends them to a near node, and
 // through the distant one.
-func benchmarkDistantNode(b *testing.B, cfg lab.Config, _ bool) {
+func benchmarkDistantNode(b *testing.B, cfg lab.Config) {
 	cfg.Network = true
 	cfg.Uplinks = true
 	cfg.Delays = map[string]time.Duration{"n5": 80 * time.Millisecond}
-	ctx, l := startDocker(b, 5, cfg)
+	ctx, l := startDocker(b, 5, onRoomyLAN(cfg))
 	letClientsWork(ctx, b, 5*time.Second) // new nodes place nothing at first
 
 	for i, place := range []string{"near", "far"} {

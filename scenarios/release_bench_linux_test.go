@@ -26,7 +26,7 @@ func BenchmarkBesideRelease(b *testing.B) {
 	b.Run("Job", func(b *testing.B) { compareCosts(b, "run-p50-ms", latencies(b, configs)) })
 	b.Run("EightClients", func(b *testing.B) { compareCosts(b, "ms/job", timesPerJob(b, configs)) })
 	b.Run("Idle", func(b *testing.B) { compareCosts(b, "cpu-ms/agent", idleCosts(b, program)) })
-	forBothBuilds(b, "DistantNode", benchmarkDistantNode)
+	besideRelease(b, "DistantNode", benchmarkDistantNode)
 }
 
 // costs has the measurements of each side.

@@ -173,6 +173,14 @@ func scheduleRetry(vacancy *world.Vacancy, unplaced bidding.UnplacedSlot, auctio
 	vacancy.StepIn = false
 	vacancy.Since = now
 
+	// A bidder that still sees the old node alive usually declares it dead within seconds, so the backoff begins only after those.
+	const maxQuickTries, quickDelay = 10, 500 * time.Millisecond
+	if unplaced.Refused(bidding.CodeAfterStop) && vacancy.QuickTries < maxQuickTries {
+		vacancy.QuickTries++
+		vacancy.RetryAt = now.Add(quickDelay)
+		return
+	}
+
 	vacancy.Tries++
 	vacancy.RetryAt = now.Add(auctionBackoff(unplaced, vacancy.Tries, jitter))
 

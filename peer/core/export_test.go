@@ -25,3 +25,6 @@ func ClockOff(others ...time.Duration) time.Duration {
 
 // Contacts counts the nodes that c remembers something about.
 func Contacts(c *Core) int { return len(c.Peers.contacts) }
+
+// ScheduleRetry sets the time of the next auction after one that has failed.
+var ScheduleRetry = scheduleRetry

@@ -89,8 +89,8 @@ func cutOffAlerts(in Input) (out []api.Alert) {
 		if len(peers) == 0 {
 			continue
 		}
-		if id == w.Self && missesMost {
-			continue // the local node gets a different alert below
+		if missesMost && (id == w.Self || w.Nodes[id].IsSilent()) {
+			continue // the alert below covers these nodes, and a silent one is probably off
 		}
 
 		alert := nodeAlert(w, w.Nodes[id], api.AlertNodeCutOff)

@@ -38,6 +38,7 @@ type Vacancy struct {
 
 	// This node's auctions in which no node took the slot.
 	Tries            int       // how many auctions failed since the slot last got a seat
+	QuickTries       int       // the auctions that only waited for a bidder to miss the old node; Tries omits them
 	Why              string    // why the last auction failed
 	FreeingCapacity  bool      // Why says which node is freeing capacity for the slot
 	AwaitsNode       bool      // a node missed the last auction, because it was starting or did not respond

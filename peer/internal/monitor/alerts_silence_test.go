@@ -24,6 +24,9 @@ func TestNoAllClearWhileMostNodesAreSilent(t *testing.T) {
 			if !slices.ContainsFunc(alerts, func(a api.Alert) bool { return a.Kind == api.AlertNodeCutOff }) {
 				return "got no alert node_cut_off"
 			}
+			if slices.ContainsFunc(alerts, func(a api.Alert) bool { return a.Kind == api.AlertNodeCutOff && a.Node != left.Name }) {
+				return "a node that is off is blamed for a broken link"
+			}
 			return ""
 		}
 
