@@ -141,6 +141,34 @@ func TestGossipWithAnUndialableMember(t *testing.T) {
 	}
 }
 
+func TestMendedLinkDoesNotCrossNAT(t *testing.T) {
+	t.Parallel()
+	all := newNodes(t, 3)
+	server, a, b := all[0], all[1], all[2]
+	p2ptest.Connect(t, a.Host, server.Host)
+	p2ptest.Connect(t, b.Host, server.Host)
+
+	// The first probe that succeeds closes the relayed connection. The second relay therefore replaces a link that has worked.
+	for _, want := range []bool{true, false} {
+		b.dialable.Store(false)
+		a.connectRelayed(t, b)
+		testkit.Await(t, "both open a gossip stream", func() bool { return a.carries(b) && b.carries(a) })
+		b.dialable.Store(true)
+		testkit.Await(t, "the relayed connection is closed", func() bool { return len(a.conns(b))+len(b.conns(a)) == 0 && !b.carries(a) })
+		if got := a.CrossesNAT(b.member.ID); got != want {
+			t.Fatalf("CrossesNAT: got %t, want %t", got, want)
+		}
+
+		p2ptest.Connect(t, a.Host, b.Host)
+		testkit.Await(t, "b opens a gossip stream", func() bool { return b.carries(a) })
+		a.dialable.Store(true)
+		testkit.Await(t, "b finds a dialable", func() bool { return !b.carries(a) && !a.CrossesNAT(b.member.ID) })
+		a.dialable.Store(false)
+		testkit.Must(t, a.Host.Network().ClosePeer(b.Host.ID()))
+		a.Host.Peerstore().ClearAddrs(b.Host.ID())
+	}
+}
+
 func TestRelayedUntilDialable(t *testing.T) {
 	t.Parallel()
 	all := newNodes(t, 3)

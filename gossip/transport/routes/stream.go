@@ -152,10 +152,14 @@ func (r *Router) servePackets(_ context.Context, raw *p2p.Stream) error {
 	if p2p.IsData(id) {
 		return errors.New("gossip is not allowed on a data connection")
 	}
+
+	// A relay around a broken link is no sign of NAT. Its stream ends with an error, so the mark would outlast the repair of the link.
 	r.mu.Lock()
 	n := r.node(id)
-	n.callsUs = true
+	isDetour := n.wasDialled && p2p.RelayOf(raw.Conn()) != ""
+	n.callsUs = n.callsUs || !isDetour
 	r.mu.Unlock()
+
 	err := r.greet(s)
 	if err == nil {
 		err = r.read(s)
