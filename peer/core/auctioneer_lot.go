@@ -124,9 +124,13 @@ func (au *Auctioneer) emptyLot(w *world.World, job *record.Job, auction action.A
 	}
 
 	// Any node may have a volume that this cluster does not know yet, so no bid must be missed.
-	searchesVolumes := len(au.volumes.NewVolumes(call)) > 0
+	newVolumes := au.volumes.NewVolumes(call)
+	searchesVolumes := len(newVolumes) > 0
 	if searchesVolumes {
 		lot.Deadline = bidding.SlowBidDeadline
+
+		// Jobs that share a new volume break ties alike, so that two nodes do not race to create it.
+		lot.Seed = world.FNV1a(world.FNVOffset, slices.Min(newVolumes))
 	}
 
 	preferredNodes := w.PreferredNodesOf(job, auction.Slots)

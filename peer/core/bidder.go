@@ -72,7 +72,8 @@ func (bd *Bidder) Bid(auctioneer api.NodeID, call bidding.Call, facts LocalFacts
 	}
 
 	// Reservations alone reduce the headroom too. Without it, one node could win all the concurrent auctions of a repair.
-	if call.TaskSize > 0 {
+	// Jobs with data are exempt: two that are created together may share a new volume, which two winners would each create.
+	if call.TaskSize > 0 && (!call.Job.Writes() || bd.hasMeasurements(w)) {
 		bid.Headroom = state.Headroom()
 	}
 	return bid
@@ -81,12 +82,17 @@ func (bd *Bidder) Bid(auctioneer api.NodeID, call bidding.Call, facts LocalFacts
 // scoredUse returns the usage that this node's scores and headroom count. It is zero unless there are measurements to go by.
 // Bids, awards and corrected bids must all count this usage, or a node would refuse awards although nothing has changed since its bid.
 func (bd *Bidder) scoredUse(w *world.World) bidding.Use {
-	usage := bd.usage.useInScores(w.Now)
-	measuredHere := usage.Excess+usage.Other > 0 || usage.CPUs > 0
-	if measuredHere || capacity.Sizes(w).KnowsUse() {
-		return usage
+	if bd.hasMeasurements(w) {
+		return bd.usage.useInScores(w.Now)
 	}
 	return bidding.Use{}
+}
+
+// hasMeasurements reports whether this node or another uses more than is reserved.
+func (bd *Bidder) hasMeasurements(w *world.World) bool {
+	usage := bd.usage.useInScores(w.Now)
+	measuredHere := usage.Excess+usage.Other > 0 || usage.CPUs > 0
+	return measuredHere || capacity.Sizes(w).KnowsUse()
 }
 
 // addLocalFacts records in state which of the job's images and volumes this host already has, and whether the volumes are
@@ -106,8 +112,25 @@ func (bd *Bidder) addLocalFacts(w *world.World, state *bidding.Bidder, call bidd
 	}
 
 	state.HasImage = facts.HasImage
-	state.HasVolumes = facts.Volumes
-	state.NewVolumes = len(bd.volumes.NewVolumes(call))
+
+	newVolumes := bd.volumes.NewVolumes(call)
+	state.NewVolumes = len(newVolumes)
+	state.HasVolumes = max(facts.Volumes, bd.countPendingVolumes(call.Job.Name, newVolumes))
+}
+
+// countPendingVolumes returns how many of a job's new volumes this node is about to create for the tasks of other jobs.
+func (bd *Bidder) countPendingVolumes(job string, newVolumes []string) (count int) {
+	for _, name := range newVolumes {
+		for key, task := range bd.index.LocalSlots {
+			isStartingHere := key.Job != job && task.Owner() == bd.cfg.ID && task.State.Live() && task.StartedAt.IsZero()
+			other := bd.index.Job(key.Job)
+			if isStartingHere && other != nil && slices.Contains(other.Spec.BindingVolumes(key.Slot), name) {
+				count++
+				break
+			}
+		}
+	}
+	return count
 }
 
 // withheldFromCall returns the capacity that a bid must leave for more urgent tasks.
