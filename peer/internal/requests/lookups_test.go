@@ -410,7 +410,8 @@ func TestRetryAcrossAPartitionRaisesAnAlert(t *testing.T) {
 					got = append(got, alert.Job)
 				}
 			}
-			if slices.Sort(got); !slices.Equal(got, want) {
+			slices.Sort(got)
+			if !slices.Equal(got, want) {
 				t.Errorf("got alerts for %q, want %q", got, want)
 			}
 		}
