@@ -23,7 +23,9 @@ func TestTopicLocks(t *testing.T) {
 		callers []caller
 		want    []string
 	}{
-		"writers in order": {[]caller{first, {"web", "b", time.Second, 50 * ms}, {"web", "c", time.Second, 0}}, []string{"true 100ms", "true 150ms"}},
+		"writers in order": {
+			[]caller{first, {"web", "b", time.Second, 50 * ms}, {"web", "c", time.Second, 0}}, []string{"true 100ms", "true 150ms"},
+		},
 		"a reader awaits only the holder": {
 			[]caller{first, {"web", "b", time.Second, 50 * ms}, {"web", "", time.Second, 0}}, []string{"true 100ms", "true 100ms"},
 		},

@@ -165,6 +165,7 @@ func TestMendedLinkDoesNotCrossNAT(t *testing.T) {
 		testkit.Await(t, "b finds a dialable", func() bool { return !b.carries(a) && !a.CrossesNAT(b.member.ID) })
 		a.dialable.Store(false)
 		testkit.Must(t, a.Host.Network().ClosePeer(b.Host.ID()))
+		testkit.Await(t, "the direct connection is closed", func() bool { return len(a.conns(b))+len(b.conns(a)) == 0 })
 		a.Host.Peerstore().ClearAddrs(b.Host.ID())
 	}
 }

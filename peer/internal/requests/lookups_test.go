@@ -289,7 +289,8 @@ func TestBadTokensCauseBoundedTraffic(t *testing.T) {
 		for i := range 500 {
 			flood.Go(func() {
 				time.Sleep(time.Duration(i) * time.Millisecond)
-				nodes[i%4].do("GET /v1/jobs", nil, fmt.Sprint("Authorization: Bearer ", api.TokenPrefix, i)).want(401).within(200 * time.Millisecond)
+				badToken := fmt.Sprint("Authorization: Bearer ", api.TokenPrefix, i)
+				nodes[i%4].do("GET /v1/jobs", nil, badToken).want(401).within(200 * time.Millisecond)
 			})
 		}
 		time.Sleep(50 * time.Millisecond)
