@@ -89,8 +89,8 @@ func cutOffAlerts(in Input) (out []api.Alert) {
 		if len(peers) == 0 {
 			continue
 		}
-		if missesMost && (id == w.Self || w.Nodes[id].IsSilent()) {
-			continue // the alert below covers these nodes, and a silent one is probably off
+		if missesMost && (id == w.Self || !w.Nodes[id].IsResponsive()) {
+			continue // the alert below covers these nodes, and one that does not respond is probably off
 		}
 
 		alert := nodeAlert(w, w.Nodes[id], api.AlertNodeCutOff)

@@ -1,6 +1,7 @@
 package monitor_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -25,7 +26,7 @@ func TestNoAllClearWhileMostNodesAreSilent(t *testing.T) {
 				return "got no alert node_cut_off"
 			}
 			if slices.ContainsFunc(alerts, func(a api.Alert) bool { return a.Kind == api.AlertNodeCutOff && a.Node != left.Name }) {
-				return "a node that is off is blamed for a broken link"
+				return fmt.Sprintf("a node that is off is blamed for a broken link: %+v", alerts)
 			}
 			return ""
 		}
