@@ -221,13 +221,18 @@ const (
 func (c *Client) Events(ctx context.Context, f api.EventFilter, each func(api.Event) error) error {
 	var lost time.Time  // when reconnecting first failed; reset after a successful connection
 	var passed []string // UIDs of recently delivered events
-	for {
+	since := f.Since
+	for isResumed := false; ; isResumed = true {
 		begun, changed := false, map[string]bool{} // the tasks, jobs and nodes with new events in this stream
 		err := c.readEvents(ctx, f, func(e api.Event) error {
 			f.After = e.ID
 			f.Since = e.Time.Add(-time.Second)
 			begun = true
 			if e.UID != "" {
+				if isResumed && e.Time.Before(since) {
+					return nil // another node's replay can begin earlier than the caller has asked for
+				}
+
 				subject := cmp.Or(e.Task, e.Job, string(e.Node))
 				if !changed[subject] && slices.Contains(passed, e.UID) {
 					return nil

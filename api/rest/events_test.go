@@ -189,6 +189,18 @@ func TestClientGoesOnAtTheNextNode(t *testing.T) {
 	equal(t, "a refusal is not tried again", api.CodeOf(err), api.Unauthorized)
 }
 
+func TestReplayAtTheNextNodeRespectsSince(t *testing.T) {
+	first, second := newFake(), newFake()
+	first.events, first.happens = []api.Event{numbered("a", 1)}, make(chan api.Event)
+	tooOld := numbered("b", 7)
+	tooOld.Time = noon.Add(-time.Second)
+	second.events, second.happens = []api.Event{tooOld, numbered("b", 1), numbered("b", 41)}, make(chan api.Event)
+
+	a, b := serve(t, first, nil), serve(t, second, nil)
+	got := followBeyond(t, dial(t, "", a.URL, b.URL), a, api.EventFilter{Follow: true, Since: noon}, "a.1")
+	equal(t, "events", got, []string{"a.1", "b.41"})
+}
+
 // TestTheLatestEventComesLast has a client go on at a node that has learnt of events in another
 // order. It tells of a new event before one that the client has passed on already. The client must
 // repeat the known event, since the reader would otherwise take the other one for the latest.
