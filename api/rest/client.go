@@ -73,7 +73,7 @@ type Client struct {
 	onWrite   func()                                          // may be nil
 	admit     func(ctx context.Context, address string) error // may be nil
 
-	readsLocally bool
+	readsLocally atomic.Bool
 	writes       consistency.Report // see Durability
 
 	mu   sync.Mutex // guards the following fields
@@ -216,7 +216,7 @@ func (q request) changesCluster() bool {
 // do tries each endpoint in turn until one responds. A write that may have arrived is retried only if it has an idempotency key. Error
 // responses are returned as errors. The caller must close the response body.
 func (c *Client) do(ctx context.Context, q request) (*http.Response, error) {
-	q.local = c.readsLocally
+	q.local = c.readsLocally.Load()
 	announce := sync.OnceFunc(func() { c.announce(q) })
 	var tried []FailedRequest
 	var unknown error // set once a write may have arrived

@@ -89,9 +89,8 @@ func setOutcome(h http.Header, status int, outcome consistency.Outcome) {
 	}
 }
 
-// ReadLocally makes reads return the responding node's own view, which may lack a write that another node has just acknowledged. Call
-// ReadLocally before the first request.
-func (c *Client) ReadLocally() { c.readsLocally = true }
+// ReadLocally makes all later reads return the responding node's own view, which may lack a write that another node has just acknowledged.
+func (c *Client) ReadLocally() { c.readsLocally.Store(true) }
 
 // Durability returns how safely the least safe of the client's writes was stored, or the zero value if no node has reported any. It leaves
 // out job writes, which return their own durability, and the locks and releases that accompany every deploy.

@@ -57,6 +57,14 @@ func CloseClient(c Client) {
 	}
 }
 
+// ReadLocally makes c read the connected node's own view. It is for listings that are put together from many jobs, which would otherwise
+// take a round trip between nodes for each job.
+func ReadLocally(c Client) {
+	if reader, ok := c.(interface{ ReadLocally() }); ok {
+		reader.ReadLocally()
+	}
+}
+
 // WarnOfConnection warns if the node that answered c is cut off from the others, if c has sent its token unencrypted, or if one of
 // its writes has reached too few nodes.
 func WarnOfConnection(report output.Reporter, c Client) {

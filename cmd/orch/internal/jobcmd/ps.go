@@ -49,6 +49,8 @@ formats show the last known state, with the reason in the field "unknown".`,
 				func(ctx context.Context, c console.Client) (output.List[api.Task], error) {
 					names := jobs
 					if project != "" {
+						console.ReadLocally(c)
+
 						var err error
 						names, err = console.InProject(ctx, c, project, jobs)
 						if err != nil {

@@ -69,6 +69,8 @@ func (e *eventsCommand) run(cmd *cobra.Command, _ []string) error {
 		return err
 	}
 	return cli.WithClient(e.env, cmd, func(ctx context.Context, c console.Client) error {
+		console.ReadLocally(c) // a node knows the jobs of its own events
+
 		err := c.Events(ctx, filter, func(event api.Event) error {
 			if e.project != "" && event.Type != api.EventMark && event.Type != api.EventReset && !e.concerns(ctx, c, event.Job) {
 				return nil
