@@ -284,6 +284,9 @@ func parametersOf(t *testing.T, rt rest.Route) []any {
 			addHeader(name)
 		}
 	}
+	if rt.ID == "rollBackJob" {
+		addHeader("Idempotency-Key")
+	}
 	if rt.Method == http.MethodPut {
 		addHeader("Orch-Format")
 		addHeader("Orch-Digest")

@@ -52,6 +52,7 @@ type Rollback struct {
 	Release   int      // target project release; 0 selects the last good release before the newest
 	WithImage []string // services whose images are rolled back even though they have stored data
 	DryRun    bool
+	Key       string // the idempotency key of a job's rollback, or ""
 
 	Dial           DialFunc // connects to the Server with the permissions of the client that requested the rollback
 	Stdout, Stderr io.Writer
@@ -72,7 +73,7 @@ func (s *Server) rollBackJob(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return s.rollBack(w, r, Rollback{Job: job.Name, Version: body.Version})
+	return s.rollBack(w, r, Rollback{Job: job.Name, Version: body.Version, Key: r.Header.Get(headerKey)})
 }
 
 func (s *Server) rollBackProject(w http.ResponseWriter, r *http.Request) error {

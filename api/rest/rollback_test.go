@@ -52,6 +52,15 @@ func TestRollbackPassesOnArgumentsAndOutput(t *testing.T) {
 	}
 }
 
+func TestRollbackPassesOnItsKey(t *testing.T) {
+	url := serveRollbacks(t, new(atomic.Bool), func(_ context.Context, r rest.Rollback, _ *rest.Client) int {
+		fmt.Fprint(r.Stdout, r.Key)
+		return 0
+	})
+	_, got := ask(t, request(t, "POST", url+"/v1/jobs/shop-web/rollback", "", "Authorization", "Bearer s3cret", "Idempotency-Key", "k1"))
+	equal(t, "key", got, "k1")
+}
+
 func TestRollbackHasTheRightsOfItsCaller(t *testing.T) {
 	var removed atomic.Bool
 	url := serveRollbacks(t, &removed, func(ctx context.Context, r rest.Rollback, c *rest.Client) int {

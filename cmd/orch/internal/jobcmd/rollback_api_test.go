@@ -45,3 +45,28 @@ func TestRollBackForAPI(t *testing.T) {
 		}
 	})
 }
+
+func TestRetriedRollbackTakesEffectOnce(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 3, Driver: "docker"}, func(t *testing.T, c *peertest.Cluster) {
+		for _, image := range []string{"app:1", "app:2", "app:3"} {
+			c.Put(c.Nodes[0], peertest.Container("web", image, 1), api.WriteOptions{})
+			time.Sleep(time.Minute) // the version proves itself
+		}
+
+		for i, tt := range []struct {
+			key, wantImage string
+			wantVersion    uint64
+		}{{"a", "app:2", 4}, {"a", "app:2", 4}, {"a", "app:2", 4}, {"b", "app:3", 5}, {"a", "app:3", 5}} {
+			node := c.Nodes[i%len(c.Nodes)].Agent
+			var out strings.Builder
+			code := jobops.RollBackForAPI(t.Context(), rest.Rollback{Job: "web", Key: tt.key, Dial: node.ServeAPI(), Stdout: &out, Stderr: &out})
+
+			got, err := node.Peer.Job(t.Context(), "web")
+			testkit.Must(t, err)
+			if code != exit.Done || got.Image != tt.wantImage || got.Generation != tt.wantVersion {
+				t.Fatalf("request %d: got exit code %d and %s in version %d, want %+v:\n%s", i, code, got.Image, got.Generation, tt, &out)
+			}
+			time.Sleep(time.Minute)
+		}
+	})
+}

@@ -26,6 +26,8 @@ type Changer struct {
 
 	Preview     preview.Flags // only for an update or a rollback
 	StopTimeout *api.Duration // only for a stop or a restart; nil is that of the job
+
+	rollbackKey string // the idempotency key of a rollback's write, or ""
 }
 
 // A Verb is the kind of a change, as its errors have it: "cannot stop web".

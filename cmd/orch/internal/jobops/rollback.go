@@ -82,7 +82,14 @@ func (ch Changer) writeEarlier(ctx context.Context, c console.Client, name, whic
 		ch.report().DryRunf("%s would roll back to version %d, which changes %s", name, old.Generation, changes)
 	}
 
-	w, err := ch.Store(ctx, c, preview.Write{Job: job, Old: now}, api.WriteOptions{IfMatch: now.ETag, KeepDigest: true})
+	options := api.WriteOptions{IfMatch: now.ETag, KeepDigest: true, Key: ch.rollbackKey}
+	w, err := ch.Store(ctx, c, preview.Write{Job: job, Old: now}, options)
+
+	// A retry chooses another version than its first attempt did, namely the one that the first attempt replaced.
+	if api.CodeOf(err) == api.KeyReused {
+		ch.report().Notef("%s was already rolled back by an earlier request with this idempotency key", name)
+		return c.Put(ctx, now, api.WriteOptions{IfMatch: now.ETag, KeepDigest: true}) // changes nothing, and counts the disks
+	}
 	if err == nil && kept {
 		noteKeptCopies(ch.Session.Env, now, old.Copies)
 	}

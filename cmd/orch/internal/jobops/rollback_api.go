@@ -2,6 +2,7 @@ package jobops
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -49,6 +50,10 @@ func rollBackInside(ctx context.Context, r rest.Rollback) error {
 	ch := Changer{
 		Session: insideSession(r), Results: output.NamesTo(r.Stdout),
 		Timeout: progress.Timeout{Limit: DefaultTimeout}, Preview: preview.Flags{DryRun: r.DryRun},
+	}
+	if r.Key != "" && !r.DryRun {
+		// The write gets a key that only a retry of this same request can have.
+		ch.rollbackKey = fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "rollback %q %q %q", r.Job, r.Version, r.Key)))
 	}
 	if r.Project == "" {
 		return ch.RollBack(ctx, r.Job, r.Version)
