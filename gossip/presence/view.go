@@ -40,7 +40,7 @@ func (m *Membership) Isolated() bool {
 	if m.serf == nil {
 		return false
 	}
-	if m.serf.Memberlist().GetHealthScore() >= isolatedScore && !m.IsOverloaded() && m.hearsNobody() {
+	if m.probesFail() && m.hearsNobody() {
 		return true
 	}
 	known := map[string]bool{}
@@ -65,6 +65,17 @@ func (m *Membership) Isolated() bool {
 	}
 	delete(known, m.cfg.ID)
 	return len(known) > 0
+}
+
+// HasLostContact reports whether the first sign of [Membership.Isolated] is certain. Unlike a silence, it also appears if the other
+// members are far away or hang.
+func (m *Membership) HasLostContact() bool {
+	return m.serf != nil && m.transport != nil && m.probesFail() && m.hearsNobody()
+}
+
+// probesFail reports whether several of this node's probes have failed, although it is not overloaded.
+func (m *Membership) probesFail() bool {
+	return m.serf.Memberlist().GetHealthScore() >= isolatedScore && !m.IsOverloaded()
 }
 
 // hearsNobody reports whether no packet has arrived at the gossip port for the time of three

@@ -36,6 +36,8 @@ type Input struct {
 	Domains []api.DomainStatus
 	// Previous is what List last returned, or nil.
 	Previous []api.Alert
+	// HasLostContact says that no member responds to this node's gossip, including those that still count as alive.
+	HasLostContact bool
 
 	watched []*record.Job // the jobs on the [Watchlist], or nil to examine all
 }

@@ -82,14 +82,14 @@ func cutOffAlerts(in Input) (out []api.Alert) {
 
 	// Silent members count too, because gossip needs up to a minute to declare most of a cluster dead.
 	_, all := w.MembersAlive()
-	missesMost := 2*(countUnreachable(in)+w.MembersSilent()) > all
+	missesMost := 2*(countUnreachable(in)+in.CountSilent()) > all
 
 	for id := range links {
 		peers, since := links.blamedOn(w, id)
 		if len(peers) == 0 {
 			continue
 		}
-		if missesMost && (id == w.Self || !w.Nodes[id].IsResponsive()) {
+		if missesMost && (id == w.Self || in.HasLostContact || !w.Nodes[id].IsResponsive()) {
 			continue // the alert below covers these nodes, and one that does not respond is probably off
 		}
 
@@ -101,16 +101,26 @@ func cutOffAlerts(in Input) (out []api.Alert) {
 	}
 
 	if missesMost {
-		out = append(out, minorityAlert(w))
+		out = append(out, minorityAlert(in))
 	}
 	return out
 }
 
+// CountSilent returns how many other members count as alive, but do not respond.
+func (in Input) CountSilent() int {
+	if !in.HasLostContact {
+		return in.World.MembersSilent()
+	}
+	alive, _ := in.World.MembersAlive()
+	return max(alive-1, 0)
+}
+
 // minorityAlert builds the alert that the local node cannot reach most of the other members.
-func minorityAlert(w *world.World) api.Alert {
+func minorityAlert(in Input) api.Alert {
+	w := in.World
 	alive, all := w.MembersAlive() // both include the local node
 	alert := nodeAlert(w, w.Node(w.Self), api.AlertNodeCutOff)
-	alert.Message = reason.New(reason.InMinority, alert.Node, alive-1-w.MembersSilent(), all-1).String()
+	alert.Message = reason.New(reason.InMinority, alert.Node, alive-1-in.CountSilent(), all-1).String()
 	alert.Command = reason.ShowNodes
 	return alert
 }

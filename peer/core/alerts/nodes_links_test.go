@@ -33,3 +33,28 @@ func TestWhenALinkCountsAsBroken(t *testing.T) {
 		}
 	}
 }
+
+func TestLostContactCountsAsSilence(t *testing.T) {
+	for _, tt := range []struct {
+		nodes          int
+		hasLostContact bool
+		want           string
+	}{
+		{5, false, ""},
+		{5, true, "node a1 can reach 0 of the 4 other nodes: either it is disconnected or they are down"},
+		{2, true, ""}, // one of two is no majority
+	} {
+		in := newHomes([]string{"a1", "a2", "a3", "a4", "a5"}[:tt.nodes]...).input()
+		in.HasLostContact = tt.hasLostContact
+
+		got := ""
+		for _, alert := range alerts.List(in) {
+			if alert.Kind == api.AlertNodeCutOff {
+				got += alert.Message
+			}
+		}
+		if got != tt.want {
+			t.Errorf("%d nodes, lost contact %t: got %q, want %q", tt.nodes, tt.hasLostContact, got, tt.want)
+		}
+	}
+}

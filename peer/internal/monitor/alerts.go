@@ -118,7 +118,10 @@ func (m *Monitor) Input() alerts.Input {
 // input is Input for a caller that holds m.mu.
 func (m *Monitor) input() alerts.Input {
 	w := m.state.View()
-	return alerts.Input{World: w, Reports: m.reports.all(w.Now), Domains: m.network.Certificates(w), Previous: m.list}
+	return alerts.Input{
+		World: w, Reports: m.reports.all(w.Now), Domains: m.network.Certificates(w), Previous: m.list,
+		HasLostContact: m.state.Membership.HasLostContact(),
+	}
 }
 
 // RelayedBy returns the names of the members for which each node relays, by their latest reports.
@@ -150,13 +153,14 @@ func (m *Monitor) current(keep time.Duration) ([]api.Alert, error) {
 	defer m.mu.Unlock()
 
 	// Users see the list beside the nodes, so it must not give the all-clear after those have fallen silent.
-	if m.made.IsZero() || time.Since(m.made) >= keep || m.state.View().MembersSilent() != m.silent {
+	contact := alerts.Input{World: m.state.View(), HasLostContact: m.state.Membership.HasLostContact()}
+	if m.made.IsZero() || time.Since(m.made) >= keep || contact.CountSilent() != m.silent {
 		in := m.input()
 		if err := alerts.Ready(in.World); err != nil {
 			return nil, err
 		}
 		m.list, m.made = m.history.List(in), in.World.Now
-		m.silent = in.World.MembersSilent()
+		m.silent = in.CountSilent()
 	}
 	return slices.Clone(m.list), nil
 }
