@@ -11,14 +11,14 @@ import (
 )
 
 // withMixedJobs runs replicas, single workers, batch tasks and stop-first services on nodes whose timers have different phases.
-func withMixedJobs(t *testing.T, nodes int, test func(*testing.T, *peertest.Cluster)) {
+func withMixedJobs(t *testing.T, nodes int, tasks fake.Behaviour, test func(*testing.T, *peertest.Cluster)) {
 	peertest.Test(t, peertest.Options{Nodes: 1, OwnOracle: true}, func(t *testing.T, c *peertest.Cluster) {
 		for range nodes - 1 {
 			c.Pass(130 * time.Millisecond)
 			c.Add(peertest.EightCPUs).Start()
 		}
 		c.Settle(time.Minute, c.Nodes...)
-		c.Script(fake.Behaviour{})
+		c.Script(tasks)
 
 		// Several jobs of each kind have different coordinators.
 		for i := range 2 {
@@ -57,7 +57,7 @@ func cutOffInTurn(t *testing.T, c *peertest.Cluster, outage func(victim *peertes
 
 // A node returns when one node has declared it failed, and the others have not.
 func TestReturnAtTheVerdictStopsNoOriginal(t *testing.T) {
-	withMixedJobs(t, 4, func(t *testing.T, c *peertest.Cluster) {
+	withMixedJobs(t, 4, fake.Behaviour{}, func(t *testing.T, c *peertest.Cluster) {
 		cutOffInTurn(t, c, func(victim *peertest.Node) {
 			isReady := peertest.NodeIs(c.Rest(victim), victim.Name, func(n api.Node) bool { return n.Status == api.NodeReady })
 			c.Pass(4 * time.Second)
@@ -70,7 +70,14 @@ func TestReturnAtTheVerdictStopsNoOriginal(t *testing.T) {
 
 // A node returns with duplicates of all other nodes' tasks, and their records arrive before gossip revives it.
 func TestReturnWithDuplicatesStopsNoOriginal(t *testing.T) {
-	withMixedJobs(t, 5, func(t *testing.T, c *peertest.Cluster) {
+	withMixedJobs(t, 5, fake.Behaviour{}, func(t *testing.T, c *peertest.Cluster) {
 		cutOffInTurn(t, c, func(*peertest.Node) { c.Pass(9500 * time.Millisecond) })
+	})
+}
+
+// Neither the originals nor their replacements have passed a health check yet.
+func TestOutageStopsNoOriginalThatIsStillStarting(t *testing.T) {
+	withMixedJobs(t, 3, fake.Behaviour{HealthyAfter: time.Hour}, func(t *testing.T, c *peertest.Cluster) {
+		cutOffInTurn(t, c, func(*peertest.Node) { c.Pass(15 * time.Second) })
 	})
 }

@@ -41,7 +41,7 @@ type Index struct {
 	// LocalSlots holds the slots that this node owns, or whose old instance it runs. It is changed in place, so a read-only view (a World) must
 	// not use it.
 	LocalSlots map[record.SlotKey]*record.Assignment
-	// Displaced has the records of good or finished tasks on this node that have just lost to another node's record, as when a partition
+	// Displaced has the records of working or finished tasks on this node that have just lost to another node's record, as when a partition
 	// heals. The core decides once whether to reclaim each slot, and deletes the entry. It is changed in place, so a read-only
 	// view (a World) must not use it.
 	Displaced map[record.SlotKey]*record.Assignment

@@ -135,7 +135,7 @@ func (x *Index) noteDisplaced(old, next *record.Assignment) {
 	}
 
 	ranHere := old != nil && old.Owner() == x.self
-	if ranHere && (old.Good() || old.NoRestart) {
+	if ranHere && (old.Good() || old.AwaitsFirstCheck() || old.NoRestart) {
 		x.Displaced[next.Key] = old
 	}
 }

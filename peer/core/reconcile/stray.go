@@ -272,6 +272,11 @@ func (s *State) WinsOverReplacement(original, replacement *record.Assignment) bo
 	if s.hasFinished(original, container) {
 		return replacement.IsNewSpare(s.Now)
 	}
+
+	// A slow start must not begin again, unless the replacement has overtaken it.
+	if original.AwaitsFirstCheck() {
+		return isServing(container) && (container.Health == runtime.Healthy || !replacement.Good())
+	}
 	return original.Good() && isServing(container)
 }
 

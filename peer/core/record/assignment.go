@@ -254,6 +254,11 @@ func (a *Assignment) Good() bool {
 	return a.passesChecks() && !a.LacksOldPorts()
 }
 
+// AwaitsFirstCheck reports whether the task would be good, except that no health check has passed or counted against it yet.
+func (a *Assignment) AwaitsFirstCheck() bool {
+	return a.State == api.Running && a.Health == runtime.HealthStarting && !a.InMonitorPeriod() && !a.LacksOldPorts()
+}
+
 // passesChecks reports whether the task is healthy, or has no health checks.
 func (a *Assignment) passesChecks() bool { return a.Health == "" || a.Health == runtime.Healthy }
 
