@@ -10,6 +10,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
+// maxOverrun is how long after its timeout a check normally ends.
+const maxOverrun = 500 * time.Millisecond
+
 // Task is a running task with a health check.
 type Task struct {
 	ID        string // the ID of its container
@@ -136,6 +139,11 @@ func (c *Checks) follow(ctx context.Context, t *task, changed func()) {
 	for timing.Sleep(ctx, time.Until(next)) {
 		begun := time.Now()
 		err := probe(ctx, t.Probe, rules.timeout)
+
+		// A check that overruns its timeout may have failed only because the agent has stalled. The repeat counts in any case.
+		if err != nil && time.Since(begun) > rules.timeout+maxOverrun {
+			err = probe(ctx, t.Probe, rules.timeout)
+		}
 		if ctx.Err() != nil {
 			return
 		}

@@ -123,3 +123,43 @@ func TestWhichChecksCount(t *testing.T) {
 		}
 	})
 }
+
+func TestCheckIsRepeatedAfterAStall(t *testing.T) {
+	const timeout = 3 * time.Second
+	for name, tt := range map[string]struct {
+		failures []time.Duration // how long the checks after the first one take to fail; later ones pass
+		want     []string
+	}{
+		"a timeout":       {[]time.Duration{timeout}, []string{"healthy", "unhealthy", "healthy"}},
+		"a stall":         {[]time.Duration{timeout + time.Second}, []string{"healthy"}},
+		"a lasting delay": {[]time.Duration{timeout + time.Second, timeout + time.Second}, []string{"healthy", "unhealthy", "healthy"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				count := 0
+				probe := func(context.Context) error {
+					count++
+					if count < 2 || count-2 >= len(tt.failures) {
+						return nil
+					}
+					time.Sleep(tt.failures[count-2])
+					return errors.New("no response")
+				}
+				check := api.Healthcheck{Interval: api.Duration(time.Second), Timeout: api.Duration(timeout), Retries: 1}
+				checks := health.New()
+				checks.Keep([]health.Task{{ID: "a", StartedAt: time.Now(), Check: check, Probe: probe}})
+
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				var got []string
+				checks.Run(ctx, func() {
+					is, _ := checks.Of("a")
+					got = append(got, string(is))
+				})
+				if !slices.Equal(got, tt.want) {
+					t.Errorf("got %q, want %q", got, tt.want)
+				}
+			})
+		})
+	}
+}
