@@ -21,7 +21,7 @@ func NewWaitCommand(env *console.Env) *cobra.Command {
 		Use:   "wait JOB...",
 		Short: "Wait until jobs are running, complete or removed",
 		Long: `Wait until jobs are running, complete or removed, and print each name when its job is ready.
-The exit code is 5 on timeout, and 6 if a batch job with --restart no has failed.
+The exit code is 5 on timeout, and 6 if a batch job has failed and will not be tried again.
 
 By default, the command waits up to ten minutes for the jobs to be running. To wait for the
 result of a batch job, use --for complete --timeout 0.`,
