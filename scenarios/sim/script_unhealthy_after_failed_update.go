@@ -15,7 +15,14 @@ var _ = register(Script{
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise, p.promises = noise{}, promises{noCrashes: true, checksHealth: true, deadline: 20 * time.Second}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobNoRollback, 1+rng.IntN(3))
-		p.addWrite(at+6*time.Second, rng.IntN(p.Nodes), "spoil", jobNoRollback, 0)
+
+		// In some runs, the update begins before the first health check.
+		updateAt := at + 6*time.Second
+		if p.Seed%4 == 2 {
+			updateAt = at + 500*time.Millisecond
+		}
+		p.addWrite(updateAt, rng.IntN(p.Nodes), "spoil", jobNoRollback, 0)
+
 		for i := range p.Nodes {
 			p.add(at+12*time.Second, i, "sicken", 0)
 		}
@@ -32,6 +39,6 @@ var _ = register(Script{
 		plant("never-cured", "an unhealthy copy that serves a slot since an update has failed is restarted",
 			core.Faults{Actions: keepUnhealthy}),
 		plant("healthy-too-late", "so is an old instance that became healthy only after the update began",
-			core.Faults{Local: func(l *reconcile.State) { l.SeenHealthy = nil }}).from(29003),
+			core.Faults{Local: func(l *reconcile.State) { l.SeenHealthy = nil }}).from(2),
 	},
 })
