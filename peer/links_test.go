@@ -38,7 +38,11 @@ func TestClusterBadLinks(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			peertest.Test(t, peertest.Options{Nodes: 5}, func(t *testing.T, c *peertest.Cluster) {
+			// Virtual clusters have no relays, so a coordinator that reaches one other node can place tasks only on these two.
+			// They must have the capacity for all tasks, or its update waits until another coordinator takes over.
+			large := peertest.Options{Nodes: 5, Capacity: api.Resources{CPUs: 32000, Memory: 32 << 30}}
+
+			peertest.Test(t, large, func(t *testing.T, c *peertest.Cluster) {
 				ctx, o := t.Context(), api.WriteOptions{}
 				c.Submit(c.Nodes[0], peertest.Service("web", 6))
 				c.Submit(c.Nodes[1], peertest.Service("api", 6))
