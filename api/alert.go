@@ -82,6 +82,7 @@ const (
 	AlertMoveStuck    AlertKind = "move_stuck"     // a volume cannot be moved off its node
 	AlertFailedOver   AlertKind = "failed_over"    // a lost volume failed over to a copy, which lacks the most recent writes
 
+	AlertDeleteFailed  AlertKind = "delete_failed"   // a node cannot delete the data of a removed or purged volume
 	AlertDataNotCopied AlertKind = "data_not_copied" // a task with volume copies has files in an anonymous volume, which is not copied
 	AlertSecondWriter  AlertKind = "second_writer"   // a container that orch did not start runs the image of a service on its data
 )

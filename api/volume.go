@@ -42,6 +42,9 @@ type VolumeCopy struct {
 	// SetAside is true if the volume holds data preserved for recovery, such as unreplicated writes of a former primary. It is false while
 	// a job mounts the volume or its node is unreachable.
 	SetAside bool `json:"set_aside,omitempty"`
+	// FormerJob and FormerPath are set for a restored anonymous volume, and say which job mounted it, and where.
+	FormerJob  string `json:"former_job,omitempty"`
+	FormerPath string `json:"former_path,omitempty"`
 
 	// Copy is true for a standby copy, which is kept in case the primary is lost. Shows is the time of its snapshot, and is omitted if the
 	// copy is incomplete or its node does not report a time. In the result of CreateVolume, Shows is the time of the restored snapshot.

@@ -77,7 +77,8 @@ func (m *Manager) CreateVolume(ctx context.Context, creation api.VolumeCreation)
 		return m.restoreDeleted(ctx, creation)
 	}
 	if creation.From != "" {
-		return m.restoreVolume(ctx, creation)
+		created, err := m.restoreVolume(ctx, creation)
+		return created, m.pointToDeleted(ctx, err, creation)
 	}
 
 	target, err := m.node(cmp.Or(creation.Node, "self"))

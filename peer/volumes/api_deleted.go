@@ -3,12 +3,14 @@ package volumes
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
@@ -202,8 +204,7 @@ func (m *Manager) findDeleted(ctx context.Context, name, node string) (api.Delet
 
 	w := m.state.View()
 	if volume := findUndeleted(w, deletedAs(name)); volume != nil && volume.Removed && w.IsReachable(volume) {
-		return api.DeletedVolume{}, api.Errorf(api.VolumeInUse, "node %s has not deleted volume %s yet", volume.NodeName, volume.Key.Name).
-			WithHint("try again when no container uses it; to check, run on that node: docker ps -a --filter volume=%s", volume.Key.Name)
+		return api.DeletedVolume{}, m.notDeletedYetError(ctx, volume)
 	}
 	if saved := setAsideInstead(w, name); len(saved) > 0 {
 		return api.DeletedVolume{}, api.Errorf(api.VolumeNotFound, "%s was not deleted, but set aside", name).
@@ -215,6 +216,19 @@ func (m *Manager) findDeleted(ctx context.Context, name, node string) (api.Delet
 	}
 	return api.DeletedVolume{}, api.Errorf(api.VolumeNotFound, "deleted volume %s not found: it may have been restored or purged", name).
 		WithHint("to list deleted volumes, run: orch volume ls --deleted")
+}
+
+// notDeletedYetError explains why a reachable node still has a removed volume.
+func (m *Manager) notDeletedYetError(ctx context.Context, volume *record.Volume) error {
+	name := volume.Key.Name
+	refusal := api.Errorf(api.VolumeInUse, "node %s has not deleted volume %s yet", volume.NodeName, name)
+
+	node := m.state.View().NodeOfVolume(volume)
+	plan, err := rpc.PlanDeletion.Call(ctx, m.state.RPC, node, rpc.DeletionRequest{Name: name})
+	if err == nil && plan.Outcome == api.DeletionBlocked {
+		return refusal.WithHint("%s, and its files are unchanged; the node deletes the volume once you unmount it", plan.Reason)
+	}
+	return refusal.WithHint("try again when no container uses it; to check, run on that node: docker ps -a --filter volume=%s", name)
 }
 
 // setAsideInstead lists the volumes that may have the data of a predicted deletion, if its node has set that data aside instead.
@@ -261,7 +275,7 @@ func (m *Manager) PurgeVolume(ctx context.Context, name, node string) ([]api.Vol
 func (m *Manager) restoreDeleted(ctx context.Context, creation api.VolumeCreation) ([]api.VolumeCopy, error) {
 	deleted, err := m.findDeleted(ctx, creation.From, creation.Node)
 	if err != nil {
-		// A command that lowers the number of copies prints a name for each, since the primary chooses later which ones stay.
+		// When version 0.8.0 lowers the number of copies, it prints a name for each, also for those that stay.
 		w := m.state.View()
 		if spared := findUndeleted(w, deletedAs(creation.From)); spared.IsReplica() {
 			creation.From = spared.Key.Name
@@ -276,8 +290,8 @@ func (m *Manager) restoreDeleted(ctx context.Context, creation api.VolumeCreatio
 		err = m.checkNameUnused(ctx, creation.Name)
 	}
 	if api.CodeOf(err) == api.VolumeDiffers {
-		err = rpc.AsError(err).
-			WithHint("to reuse the name, first remove the jobs that mount that volume, and run: orch volume rm %s", creation.Name)
+		err = rpc.AsError(err).WithHint("to restore the data beside that volume, use --as %s. To replace that volume, remove the jobs "+
+			"that mount it, run orch volume rm %s, and then restore %s again", deleted.SpareName(), creation.Name, deleted.Name)
 	}
 	if err != nil {
 		return nil, err
@@ -303,5 +317,42 @@ func (m *Manager) restoreDeleted(ctx context.Context, creation api.VolumeCreatio
 	if len(created) > 0 && !req.At.IsZero() {
 		created[0].Shows = &req.At
 	}
+	if len(created) > 0 {
+		created[0].Reason = reason.Join(created[0].Reason, adviseAfterRestore(deleted, created))
+	}
 	return created, err
+}
+
+// adviseAfterRestore tells a user what the restore of a deleted volume has not brought back. It returns "" if nothing is left to do.
+func adviseAfterRestore(deleted api.DeletedVolume, created []api.VolumeCopy) string {
+	name := created[0].Name
+	if deleted.Path != "" {
+		return fmt.Sprintf("it was the anonymous volume of %s, which starts empty unless it mounts %s at %s",
+			deleted.Job, name, deleted.Path)
+	}
+
+	copies := deleted.Copies
+	if deleted.Kind == api.DeletedKindCopy {
+		copies = 1 // a copy does not know how many others there were
+	}
+	if copies == 0 || name != deleted.Volume || slices.ContainsFunc(created, isCopy) {
+		return ""
+	}
+	return fmt.Sprintf("its copies were not restored. Unless its job asks for copies, deploy the job and then run: "+
+		"orch update %s --copies %d", cmp.Or(deleted.Job, "JOB"), copies)
+}
+
+// pointToDeleted adds to the error of a restore from a live volume that deleted data of the same name exists, if it does.
+func (m *Manager) pointToDeleted(ctx context.Context, err error, creation api.VolumeCreation) error {
+	if api.CodeOf(err) != api.VolumeNotFound {
+		return err
+	}
+
+	m.awaitDeletions(ctx, listDeletionWait, func(volume *record.Volume) bool { return volume.Key.Name == creation.From })
+	isOfVolume := func(deleted api.DeletedVolume) bool { return deleted.Volume == creation.From }
+	if !slices.ContainsFunc(m.collectDeleted(ctx).Volumes, isOfVolume) {
+		return err
+	}
+	return rpc.AsError(err).WithHint("deleted data of %s is still kept, and has its own name; to find it, run: orch volume ls --deleted",
+		creation.From)
 }

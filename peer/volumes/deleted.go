@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,6 +46,12 @@ func (m *Manager) trashEntry(name string) *trash.Entry {
 	}
 
 	entry := &trash.Entry{Name: deletedName(volume), Volume: name, Project: volume.Project, Kind: api.DeletedKindVolume}
+	entry.CreatedAt = time.UnixMilli(int64(volume.Stamp.Major)).UTC()
+	if demand := volume.CopyDemand; demand != nil && demand.Count > 0 {
+		entry.Copies = demand.Count
+		entry.Job = cmp.Or(demand.Job, demand.FormerJob)
+	}
+
 	if volume.Replica {
 		entry.Kind = api.DeletedKindCopy
 	} else if volume.TasksMovedAway() {
@@ -74,19 +81,24 @@ func (m *Manager) servePlanDeletion(ctx context.Context, req rpc.DeletionRequest
 	volume := m.localRecord(req.Name)
 	plan, err := m.replicator.PlanDeletion(ctx, req.Name, !volume.Exists())
 	if plan.Outcome == api.DeletionRestorable && volume.Exists() && volume.Scratch {
-		plan = api.VolumeDeletion{Outcome: api.DeletionFinal, Reason: "it is a scratch volume"}
+		plan = api.VolumeDeletion{Outcome: api.DeletionFinal, Reason: "it is a scratch volume", LinkTarget: plan.LinkTarget}
 	}
+	plan.KeepsSnapshots = plan.KeepsSnapshots && !m.failedToSaveSnapshots(req.Name)
 	return plan, err
 }
 
 // serveListDeleted lists the deleted volumes of this node.
-func (m *Manager) serveListDeleted(_ context.Context, _ rpc.Empty, send func(rpc.DeletedResponse) error) (rpc.DeletedResponse, error) {
+func (m *Manager) serveListDeleted(ctx context.Context, _ rpc.Empty, send func(rpc.DeletedResponse) error) (rpc.DeletedResponse, error) {
+	if m.trash.HasMissing() {
+		m.trash.Locate(ctx)
+	}
+
 	for _, entry := range m.trash.List() {
 		deleted := api.DeletedVolume{
 			Name: entry.Name, Volume: entry.Volume, Project: entry.Project, Kind: entry.Kind,
 			Node: m.state.ID, NodeName: m.cfg.Name,
 			DeletedAt: entry.DeletedAt, ExpiresAt: time.Now().Add(entry.Remaining()).UTC().Round(time.Second),
-			Size: entry.Size,
+			Size: entry.Size, CreatedAt: entry.CreatedAt, Copies: entry.Copies, Job: entry.Job, Path: entry.MountPath,
 		}
 
 		// A volume's own files are newer than a replica beside them, unless the volume only held that replica.
@@ -101,7 +113,8 @@ func (m *Manager) serveListDeleted(_ context.Context, _ rpc.Empty, send func(rpc
 }
 
 // servePurgeDeleted erases a deleted volume of this node.
-func (m *Manager) servePurgeDeleted(_ context.Context, req rpc.DeletionRequest) (rpc.Empty, error) {
+func (m *Manager) servePurgeDeleted(ctx context.Context, req rpc.DeletionRequest) (rpc.Empty, error) {
+	m.trash.Locate(ctx)
 	err := m.trash.Purge(erase.UserRequested, req.Name)
 	if err != nil && !errors.Is(err, trash.ErrNotFound) {
 		return rpc.Empty{}, api.Errorf(api.VolumeInUse, "node %s cannot purge %s: %v", m.cfg.Name, req.Name, err)
@@ -115,6 +128,7 @@ func (m *Manager) serveRestoreDeleted(ctx context.Context, req rpc.RestoreDelete
 		return rpc.Empty{}, errNoVolumes
 	}
 
+	m.trash.Locate(ctx)
 	err := m.trash.Use(req.Name, func(entry *trash.Entry) error {
 		former := runtime.Volume{Options: api.NamedVolume(entry.Volume, entry.BoundDir).Options}
 		volume := aside.OnSameDisk(runtime.VolumeFiles{Volume: former}, req.As)
@@ -151,7 +165,14 @@ func (m *Manager) recordRestored(ctx context.Context, entry trash.Entry, volume 
 	if volume.Source == entry.Volume {
 		creation.Project = entry.Project
 	}
-	_, err := m.serveCreateVolume(ctx, creation)
+	if _, err := m.serveCreateVolume(ctx, creation); err != nil || entry.MountPath == "" {
+		return err
+	}
+
+	// No task inherits a restored anonymous volume, so commands have to tell users where to mount it.
+	_, err := m.state.WriteRecords(ctx, "volume "+volume.Source, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		return c.Volumes.RecordFormerMount(volume.Source, entry.Job, entry.MountPath, now)
+	})
 	return err
 }
 

@@ -60,6 +60,9 @@ type Manager struct {
 	sizes     volumeSizes
 	searches  searchState
 
+	failedDeletions  failedDeletions
+	unsavedSnapshots sync.Map // the names of the volumes whose snapshots this node last failed to save, each with the time
+
 	mountsMu     sync.Mutex // held while Mounted is written to disk; taken before the core
 	engineMu     sync.Mutex // held while the id of the container engine is read or written; taken before the core
 	warnOfFormer sync.Once  // makes MayJoin log its refusal only once
@@ -90,6 +93,13 @@ func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
 		Room:   roomAt,
 		Notify: m.announce,
 		Log:    m.log,
+
+		VolumeFiles: func(ctx context.Context, name string) (runtime.VolumeFiles, error) {
+			if files == nil {
+				return runtime.VolumeFiles{}, errNoVolumes
+			}
+			return files.VolumeFiles(ctx, name)
+		},
 	})
 	m.inspector = m.newInspector()
 	m.loadMounts()

@@ -217,7 +217,7 @@ func (mv *move) planTransfer(ctx context.Context, w *world.World, migration *vol
 		return nil, err
 	}
 
-	mv.describeSnapshots(ctx, w, inventory)
+	mv.planSnapshots(ctx, w, migration, inventory)
 	mv.addSideEffect(volumes.DescribeLeftovers(w, volumes.Without(inventory.missing, inventory.lost), mv.target.ID))
 
 	if len(inventory.lost) > 0 {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -13,18 +14,28 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/volumes/replicate"
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
 	"github.com/exitae337/orchestergo/peer/volumes/trash"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
 // A copy loses its snapshots when it becomes the primary. This file saves them first, while the tasks of a move or drain still run.
 
-// describeSnapshots tells the user what a transfer does to the snapshots on its target.
-func (mv *move) describeSnapshots(ctx context.Context, w *world.World, inventory transfer) {
+// unsavedMemory is how long a node that has failed to save snapshots predicts that it would fail again.
+const unsavedMemory = time.Hour
+
+// planSnapshots tells the user what a transfer does to the snapshots on its target, and binds the migration to that.
+func (mv *move) planSnapshots(ctx context.Context, w *world.World, migration *volumes.Migration, inventory transfer) {
+	if migration.OnUnsaved == nil {
+		migration.OnUnsaved = map[string]record.SnapshotRule{}
+	}
+
 	engine := w.Node(mv.target.ID).Engine()
 	for _, name := range inventory.missing {
 		if !w.Index.HasReplica(name, engine) {
@@ -35,8 +46,10 @@ func (mv *move) describeSnapshots(ctx context.Context, w *world.World, inventory
 		canSave := slices.ContainsFunc(plans, func(p api.VolumeDeletion) bool { return p.Engine == engine && p.KeepsSnapshots })
 		isFailover := len(inventory.lost) > 0
 		if canSave && !isFailover {
+			migration.OnUnsaved[name] = record.SnapshotsKept
 			mv.addSideEffect(reason.New(reason.SavesSnapshots, name, mv.target.Name).String())
 		} else {
+			migration.OnUnsaved[name] = record.SnapshotsDropped
 			mv.addSideEffect(volumes.DescribeLostSnapshots(w, []string{name}, mv.target.ID))
 		}
 	}
@@ -74,13 +87,36 @@ func (w *worker) saveSnapshots(ctx context.Context, e *effect.MigrateVolumes) (s
 		if err != nil && !rpc.IsUnknown(err) {
 			return false, fmt.Errorf("cannot save the snapshots of volume %s: %w", name, err)
 		}
+
+		var rule record.SnapshotRule
+		if primary := view.PrimaryOf(name); primary != nil && primary.MigrateTo == e.To {
+			rule = primary.OnUnsaved
+		}
+		if waitsForSnapshots(rule, resp) {
+			return false, reason.New(reason.SnapshotsUnsaved, name, resp.Failure).Err()
+		}
 		saved = saved || resp.Saved
 	}
 	return saved, nil
 }
 
+// waitsForSnapshots reports whether a move has to try again because its target has not saved snapshots. A drain tells users that it
+// keeps them only where it can, so it waits only after a fault.
+func waitsForSnapshots(rule record.SnapshotRule, resp rpc.SaveSnapshotsResponse) bool {
+	if resp.Failure == "" || rule == record.SnapshotsDropped {
+		return false
+	}
+	return rule == record.SnapshotsKept || !resp.Foreseeable
+}
+
+// failedToSaveSnapshots reports whether this node's latest attempt to save the snapshots of a volume was recent, and failed.
+func (m *Manager) failedToSaveSnapshots(name string) bool {
+	at, failed := m.unsavedSnapshots.Load(name)
+	return failed && time.Since(at.(time.Time)) < unsavedMemory
+}
+
 // serveSaveSnapshots duplicates this node's copy of a volume, unless other copies have each of its earlier snapshots. If the duplicate
-// cannot be written, the move proceeds without it.
+// cannot be written, the sender decides whether the move proceeds.
 func (m *Manager) serveSaveSnapshots(ctx context.Context, req rpc.DeletionRequest) (resp rpc.SaveSnapshotsResponse, _ error) {
 	if !m.canCopy {
 		return resp, nil
@@ -116,8 +152,19 @@ func (m *Manager) serveSaveSnapshots(ctx context.Context, req rpc.DeletionReques
 		Kind:    api.DeletedKindSnapshots,
 	}
 	err = m.replicator.SaveSnapshots(ctx, entry)
-	if err != nil && ctx.Err() == nil {
-		m.announce(req.Name, api.EventVolumeHistory, fmt.Sprintf("cannot save the snapshots before the move: %v", err))
+	if err == nil || ctx.Err() != nil {
+		m.unsavedSnapshots.Delete(req.Name)
+		return rpc.SaveSnapshotsResponse{Saved: err == nil}, ctx.Err()
 	}
-	return rpc.SaveSnapshotsResponse{Saved: err == nil}, ctx.Err()
+
+	m.announce(req.Name, api.EventVolumeHistory, fmt.Sprintf("cannot save the snapshots before the move: %v", err))
+	resp.Failure = err.Error()
+	resp.Foreseeable = errors.Is(err, replicate.ErrNoSpaceForDuplicate) || disk.IsFull(err) || errors.Is(err, syscall.EXDEV) ||
+		errors.Is(err, snapshot.ErrDamaged)
+
+	// A prediction measures the free space itself. For any other failure, this makes a repeated move warn and continue.
+	if !errors.Is(err, replicate.ErrNoSpaceForDuplicate) {
+		m.unsavedSnapshots.Store(req.Name, time.Now())
+	}
+	return resp, nil
 }

@@ -3,15 +3,21 @@ package volumes
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/volumes/erase"
 	"github.com/exitae337/orchestergo/peer/volumes/trash"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
@@ -20,8 +26,11 @@ import (
 // This file handles the anonymous volumes of tasks, which come from the VOLUME lines of images, for example. They have no volume records in
 // the table, so each node queries its engine for them.
 
-// taskExitTimeout is how long a node waits for a task to exit so that the task's volume can be deleted.
-const taskExitTimeout = time.Minute
+// How long a node waits for the containers that mount an anonymous volume, so that the volume can be deleted.
+const (
+	taskExitTimeout = time.Minute      // for a task that is stopping
+	otherUserWait   = 10 * time.Second // for any other container, which may never exit
+)
 
 // taskVolumes lists the anonymous volumes on all nodes, sorted by name and node. A nonempty name limits the list to that volume. Nodes that
 // run an older release are skipped. Each node gets extraTime beyond the usual timeout. If one fails,
@@ -103,7 +112,37 @@ func (m *Manager) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolum
 		return rpc.Empty{}, api.Errorf(api.VolumeInUse, "volume %s is used by %s", req.Name, entry.Jobs[0]).
 			WithHint(reason.TryRemoveJob)
 	}
+	if jobs := borrowersOf(m.state.View(), m.containersMounting(req.Name)); len(jobs) > 0 {
+		return rpc.Empty{}, api.Errorf(api.VolumeInUse, "volume %s is used by %s, through volumes_from", req.Name, strings.Join(jobs, ", ")).
+			WithHint("to release the volume, first run: orch rm %s", strings.Join(jobs, " "))
+	}
 	return rpc.Empty{}, m.deleteTaskVolume(ctx, entry, req.Purge)
+}
+
+// containersMounting lists the containers of this node's tasks that mount an anonymous volume and have not exited.
+func (m *Manager) containersMounting(name string) (users []action.Container) {
+	listing := state.Get(m.state, func(c *core.Core) action.Listing { return c.Machine.Listing() })
+	isThisVolume := func(mount runtime.AnonymousMount) bool { return mount.Volume == name }
+	for _, container := range listing.Containers {
+		if container.State != runtime.Exited && slices.ContainsFunc(container.Anonymous, isThisVolume) {
+			users = append(users, container)
+		}
+	}
+	return users
+}
+
+// borrowersOf returns the jobs with volumes_from that want one of the containers to keep running.
+func borrowersOf(w *world.World, containers []action.Container) (jobs []string) {
+	for _, container := range containers {
+		slot := container.Key()
+		job := w.Index.Job(slot.Job)
+		isWanted := job != nil && job.Incarnation() == slot.Incarnation && job.WantsSlot(slot.Slot)
+		if isWanted && len(job.Spec.VolumesFrom()) > 0 {
+			jobs = append(jobs, slot.Job)
+		}
+	}
+	slices.Sort(jobs)
+	return slices.Compact(jobs)
 }
 
 // deleteTaskVolume deletes an anonymous volume from the local engine. A stopping task may still have the volume mounted,
@@ -119,17 +158,53 @@ func (m *Manager) deleteTaskVolume(ctx context.Context, volume api.VolumeCopy, p
 		if err := m.prepareTrash(ctx); err != nil {
 			return err
 		}
-		name := trash.Name(volume.Name, volume.Engine, volume.CreatedAt)
-		return m.replicator.DeleteAnonymous(ctx, trash.Entry{Name: name, Volume: volume.Name, Kind: api.DeletedKindVolume})
+		entry, err := m.anonymousTrashEntry(ctx, volume)
+		if err != nil {
+			return err
+		}
+		return m.replicator.DeleteAnonymous(ctx, entry)
 	}
 
+	lastUsedByTask := time.Now()
 	for {
 		err := remove()
 		if err == nil {
 			return nil
 		}
-		if !timing.Sleep(ctx, time.Second) {
-			return err
+		if len(m.containersMounting(volume.Name)) > 0 {
+			lastUsedByTask = time.Now()
 		}
+
+		isInUse := errors.Is(err, runtime.ErrVolumeInUse)
+		isBlocked := errors.Is(err, erase.ErrMounted) || isInUse && time.Since(lastUsedByTask) >= otherUserWait
+		if !isBlocked && timing.Sleep(ctx, time.Second) {
+			continue
+		}
+
+		if isBlocked || isInUse {
+			return api.Errorf(api.VolumeInUse, "node %s cannot delete volume %s: %v", m.cfg.Name, volume.Name, err)
+		}
+		return err
 	}
+}
+
+// anonymousTrashEntry describes the deletion of an anonymous volume from this node.
+func (m *Manager) anonymousTrashEntry(ctx context.Context, volume api.VolumeCopy) (trash.Entry, error) {
+	entry := trash.Entry{
+		Name:      trash.Name(volume.Name, volume.Engine, volume.CreatedAt),
+		Volume:    volume.Name,
+		Kind:      api.DeletedKindVolume,
+		CreatedAt: volume.CreatedAt,
+	}
+
+	// Only the engine still knows the job, which has usually been removed.
+	all, err := state.DriverWith[runtime.VolumeDriver](m.state).TaskVolumes(ctx)
+	if i := slices.IndexFunc(all, func(v runtime.TaskVolume) bool { return v.Name == volume.Name }); i >= 0 {
+		entry.Job = all[i].Job
+		entry.MountPath = all[i].Path
+	}
+	if job := m.state.View().Index.Job(entry.Job); job != nil {
+		entry.Project = job.Spec.Project()
+	}
+	return entry, err
 }

@@ -57,7 +57,9 @@ func (m *Manager) executeVolume(ctx context.Context, e effect.Effect) error {
 	case *effect.MakeVolume:
 		return m.makeVolume(ctx, driver, e)
 	case effect.DeleteVolume:
-		return m.deleteVolume(ctx, driver, e)
+		err := m.deleteVolume(ctx, driver, e)
+		m.noteDeletion(e.Name, e.Incarnation, err)
+		return err
 	}
 	return nil
 }

@@ -105,7 +105,6 @@
 //   - data that was removed while another command was running
 //   - the restore of deleted data whose node has left or was reverted, or whose command failed or
 //     warned that the deletion is or may be final
-//   - the restore command for a copy that stays or is set aside when the number of copies is lowered
 //   - that a deleted copy still has the data from before the command, if the command has overwritten it
 //   - directories that are only read, scratch volumes, tmpfs, the mounts of global jobs, and files
 //     uploaded by a deploy

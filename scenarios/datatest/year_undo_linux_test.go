@@ -73,7 +73,7 @@ func (y *year) noteUndos(c *call) {
 
 		i := slices.IndexFunc(hints, func(hint []string) bool { return hint[1] == stake.Name && hint[2] == stake.NodeName })
 		if i >= 0 && c.code == 0 {
-			mayStay := c.contested() || !y.calmSince(c.began) || stake.Copy && c.says("A copy that stays")
+			mayStay := c.contested() || !y.calmSince(c.began)
 			y.undos = append(y.undos, undo{stake, c, hints[i][3], hints[i][4], mayStay})
 		}
 		if i >= 0 || stake.Copy || stake.LateWrites || stake.log == "" || c.contested() {

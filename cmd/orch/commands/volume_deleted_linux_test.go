@@ -254,7 +254,10 @@ func TestDeletedDataGivesWayOnASmallDisk(t *testing.T) {
 				r.wantDeleted(1)
 				r.wantRestored(deletion, "rows")
 
+				// A disk that is 87% full still keeps a few bytes. One that has reached disk_low does not.
 				fill(6)
+				r.wantRestored(r.must("volume rm newer"), "rows")
+				fill(7)
 				r.must("volume rm newer --dry-run", "is final: the disk is low on space")
 				r.must("volume rm newer", "is final: the disk is low on space")
 				r.wantDeleted(0)
@@ -372,10 +375,13 @@ func TestDeletedCopyThatWasSetAsideIsNamed(t *testing.T) {
 		r.writeStray(1)
 		r.Restart(r.Nodes[0])
 		r.Pass(20 * time.Second)
-		deletion := r.must("update db --copies 0", "orch volume restore")
+		plans, err := r.Nodes[2].Agent.PlanVolumeDeletion(t.Context(), "app")
+		testkit.Must(t, err)
+		r.wantRestored(r.must("update db --copies 0", "orch volume ls --deleted"), "")
 		r.Pass(30 * time.Second)
 
-		refusal := r.run(restoreLine.FindStringSubmatch(deletion.Err)[2]).Want(t, exit.NotFound, "set aside")
+		// Version 0.8.0 prints the predicted name.
+		refusal := r.run("volume restore --as old "+plans[1].Name).Want(t, exit.NotFound, "set aside")
 		for _, volume := range r.volumes() {
 			if volume.SetAside && r.read(1, volume.Name) == "first" && strings.Contains(refusal.Err, volume.Name) {
 				return

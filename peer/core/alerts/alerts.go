@@ -118,7 +118,8 @@ func sortRank(kind api.AlertKind) int {
 		// A wrong cluster secret causes all other alerts on that node, so it goes at the top.
 		return -1
 	case api.AlertCopyOld, api.AlertCopyDamaged, api.AlertCopyMissing, api.AlertDataSetAside, api.AlertDataFound,
-		api.AlertDataLeft, api.AlertCopyBlocked, api.AlertMoveStuck, api.AlertFailedOver, api.AlertDataNotCopied, api.AlertSecondWriter:
+		api.AlertDataLeft, api.AlertCopyBlocked, api.AlertMoveStuck, api.AlertFailedOver, api.AlertDataNotCopied, api.AlertSecondWriter,
+		api.AlertDeleteFailed:
 		return 1
 	case api.AlertTaskUnserved, api.AlertTaskUnhealthy, api.AlertTaskCrashing, api.AlertUpdateStuck, api.AlertRolledBack,
 		api.AlertChangeLost, api.AlertCreatedTwice, api.AlertTaskMisplaced, api.AlertNotApart,

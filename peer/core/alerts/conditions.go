@@ -171,6 +171,9 @@ type (
 	// LostVolume says that a primary volume is missing from the node's engine.
 	LostVolume struct{ Volume string }
 
+	// UndeletedData says that the node fails to delete a removed volume, or to purge a deleted one.
+	UndeletedData struct{ Volume, Why string }
+
 	// FoundData says that the engine has unrecorded data under the name of a volume.
 	FoundData struct {
 		Volume      string

@@ -35,6 +35,7 @@ func nodeAlerts(in Input, unreachable blockedWorkByNode) []api.Alert {
 		out = append(out, gossipAlerts(w, node, alarms)...)
 		out = append(out, conditionAlerts(w, node, report)...)
 		out = append(out, diskAlerts(w, node, alarms, report)...)
+		out = append(out, undeletedDataAlerts(w, node, report)...)
 	}
 	return append(out, carriedOverAlerts(in, out)...)
 }

@@ -110,3 +110,16 @@ func describeFreeSpace(free, size api.Bytes, lacks world.Shortage) *reason.Reaso
 	}
 	return reason.New(reason.BytesLeft, free, size)
 }
+
+// undeletedDataAlerts returns an alert for each volume whose data the node fails to delete from its disk.
+func undeletedDataAlerts(w *world.World, node *world.Node, report []Condition) (out []api.Alert) {
+	for data, since := range factsOfType[UndeletedData](report) {
+		alert := nodeAlert(w, node, api.AlertDeleteFailed, data.Volume)
+		alert.Volume = data.Volume
+		alert.Since = since
+		alert.Message = reason.New(reason.DeleteFailed, alert.Node, data.Volume, data.Why).String()
+		alert.Command = reason.ShowAgentLog
+		out = append(out, alert)
+	}
+	return out
+}

@@ -132,6 +132,10 @@ func (f LostVolume) encode() Encoded {
 	return Encoded{Kind: api.AlertCopyMissing, Subject: f.Volume}
 }
 
+func (f UndeletedData) encode() Encoded {
+	return Encoded{Kind: api.AlertDeleteFailed, Subject: f.Volume, Detail: f.Why}
+}
+
 func (f FoundData) encode() Encoded {
 	detail := fmt.Sprintf(foundDetail, f.Incarnation, f.Replica, max(f.Changed.Unix(), 0))
 	return Encoded{Kind: api.AlertDataFound, Subject: f.Volume, Detail: detail}
@@ -219,6 +223,7 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 	api.AlertCopyDamaged:        func(e Encoded) Fact { return DamagedReplica{e.Subject} },
 	api.AlertCopyBlocked:        func(e Encoded) Fact { return BlockedReplica{e.Subject, e.Detail} },
 	api.AlertCopyMissing:        func(e Encoded) Fact { return LostVolume{e.Subject} },
+	api.AlertDeleteFailed:       func(e Encoded) Fact { return UndeletedData{e.Subject, e.Detail} },
 	api.AlertImageMissing:       func(e Encoded) Fact { return MissingImage{e.Subject} },
 	api.AlertVersionConflict:    func(e Encoded) Fact { return VersionConflict{api.NodeID(e.Subject), e.Detail} },
 	api.AlertJobsUnreadable:     func(e Encoded) Fact { return UnreadableJobs{e.Detail} },

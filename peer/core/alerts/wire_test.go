@@ -30,6 +30,7 @@ const pinned = `{"kind":"address_conflict","subject":"192.0.2.50","detail":"02:0
 {"kind":"data_found","subject":"a","detail":"7 true 1767268800"}
 {"kind":"data_found","subject":"b","detail":"8 false 0"}
 {"kind":"data_left","subject":"a","detail":"db 7 1 1767268800000 \"/my data\""}
+{"kind":"delete_failed","subject":"a","detail":"busy"}
 {"kind":"disk_low","subject":"data","detail":"992/102400/b"}
 {"kind":"domain_failing","subject":"web"}
 {"kind":"finishing","subject":"web 7 1 2 true"}
@@ -84,6 +85,7 @@ func TestConditionsOnTheWire(t *testing.T) {
 			{Fact: alerts.ContestedAddress{Address: "192.0.2.50", MAC: "02:00:00:00:00:01"}},
 			{Fact: alerts.SecondInstance{Job: "web", Slot: 2}},
 			{Fact: alerts.LostVolume{Volume: "a"}},
+			{Fact: alerts.UndeletedData{Volume: "a", Why: "busy"}},
 			{Fact: alerts.OldReplica{Volume: "a", Snapshot: noon}},
 			{Fact: alerts.OldReplica{Volume: "b"}},
 			{Fact: alerts.MissingImage{Image: "db:1"}},

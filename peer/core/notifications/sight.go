@@ -135,7 +135,7 @@ func lacksPrimary(w *world.World, a api.Alert) bool {
 // data can also be resolved by another node taking over.
 func needsItsNode(alert api.Alert) bool {
 	switch alert.Kind {
-	case api.AlertPortClosed, api.AlertDomainFailing, api.AlertCopyDamaged, api.AlertCopyBlocked:
+	case api.AlertPortClosed, api.AlertDomainFailing, api.AlertCopyDamaged, api.AlertCopyBlocked, api.AlertDeleteFailed:
 		return true
 	}
 	return section(alert) == aboutNodes

@@ -126,6 +126,10 @@ const (
 	DeletesAllSnapshots Code = "deletes all snapshots of volume %s, because its only copy, on node %s, becomes the primary"
 )
 
+// SnapshotsUnsaved is why a move waits that was to keep the snapshots on its target. The facts are the volume and the error.
+const SnapshotsUnsaved Code = "cannot save the snapshots of volume %s (%s). Free disk space on that node, " +
+	"or move the task there again with orch move, which then deletes them"
+
 // Why a move does not replace a volume on its target.
 const (
 	TargetGainedVolume Code = "the node has different data in volume %s; to set that data aside, repeat the move"

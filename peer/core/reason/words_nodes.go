@@ -72,6 +72,9 @@ const (
 	FewInodes     Code = "running out of inodes"
 )
 
+// DeleteFailed says that data stays on a disk against a user's request. The facts are the node, the volume and the error.
+const DeleteFailed Code = "node %s cannot delete the data of volume %s, and keeps trying: %s"
+
 // MemoryLow says that a node is short of memory. The facts are the node, what is free of how much, and who uses most.
 const MemoryLow Code = "node %s is low on memory: %s of %s available; top consumers: %s"
 

@@ -99,6 +99,8 @@ type Volume struct {
 	// AcceptDamaged says that the user was told that the copy on MigrateTo is damaged, and wants it if there is no other
 	// source.
 	AcceptDamaged bool `json:"to_damaged,omitempty"`
+	// OnUnsaved says what that move does if MigrateTo cannot save the snapshots of its copy. It means nothing without MigrateTo.
+	OnUnsaved SnapshotRule `json:"to_unsaved,omitempty"`
 	// MigrationError says why this primary keeps failing to migrate, for jobs that have no task on its node.
 	MigrationError string `json:"to_error,omitempty"`
 
@@ -135,6 +137,9 @@ type Volume struct {
 	Origin string `json:"origin,omitempty"`
 	// DeployedFrom is the [api.LabelOrigin] of the jobs that last wrote to the volume. It outlives them.
 	DeployedFrom string `json:"deployed_from,omitempty"`
+	// FormerJob and FormerPath say which job mounted this data as an anonymous volume, and where, before it was deleted and restored.
+	FormerJob  string `json:"former_job,omitempty"`
+	FormerPath string `json:"former_path,omitempty"`
 	// ForReaders is set if the volume was created empty for read-only tasks that are not tied to it. See [Volume.IsPlaceholder].
 	ForReaders bool `json:"for_readers,omitempty"`
 
@@ -157,6 +162,15 @@ const (
 	ConflictUseTarget ConflictRule = ""          // the task uses that data, as after a manual copy
 	ConflictFail      ConflictRule = "fail"      // the task stays on its node
 	ConflictSetAside  ConflictRule = "set_aside" // the task's data replaces that data
+)
+
+// A SnapshotRule says what a user was told about the snapshots on the target of a move. Drains and versions up to 0.8.0 record none.
+type SnapshotRule string
+
+// The snapshot rules.
+const (
+	SnapshotsKept    SnapshotRule = "keep" // the move waits until they are saved
+	SnapshotsDropped SnapshotRule = "drop" // the move continues without them
 )
 
 // VolumeKind declares the records v/NAME/ENGINE.

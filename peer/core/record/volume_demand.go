@@ -18,6 +18,8 @@ type ReplicaDemand struct {
 	Group    string       `json:"group,omitempty"` // the first of the volumes with which tasks have last used this one
 	// ForReaders is the number of copies requested only by jobs that read the volume. Such jobs can give up only these copies.
 	ForReaders int `json:"for_readers,omitempty"`
+	// FormerJob is the last job that asked for the copies, once none does. It only serves hints.
+	FormerJob string `json:"former_job,omitempty"`
 }
 
 // An Ask is the number of copies for which one job asks.

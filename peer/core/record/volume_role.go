@@ -115,6 +115,7 @@ func (v *Volume) Promote(priority int) {
 	v.MigrateTo = ""
 	v.MigrateFor = 0
 	v.OnConflict = ""
+	v.OnUnsaved = ""
 	v.AcceptDamaged = false
 	v.AwaitsDemotion = false
 	v.Quorum = nil

@@ -56,6 +56,8 @@ func toAPIVolume(w *world.World, volume *record.Volume, jobs []string) api.Volum
 	}
 
 	entry.DeployedFrom = w.Index.Volumes[name][0].DeployedFrom // only the primary keeps it current
+	entry.FormerJob = volume.FormerJob
+	entry.FormerPath = volume.FormerPath
 
 	if purpose := describePurpose(w, volume, node, jobs); purpose != nil {
 		entry.SetAside = purpose.Is(reason.SetAside)

@@ -156,6 +156,7 @@ func (m *Manager) cancelRequest(w *world.World, name string) {
 	m.updatePrimaries(record.VolumeGroup{Volumes: []string{name}}, w.Now, func(next *record.Volume) {
 		next.MigrateTo = ""
 		next.OnConflict = ""
+		next.OnUnsaved = ""
 		next.AcceptDamaged = false
 		next.MigrationError = ""
 	})

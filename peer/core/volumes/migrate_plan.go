@@ -24,6 +24,7 @@ type Migration struct {
 	Damaged            bool     // the user accepts a damaged copy if there is no other source
 
 	OnConflict map[string]record.ConflictRule // by volume
+	OnUnsaved  map[string]record.SnapshotRule // by volume
 }
 
 // A Source is a node and the volumes that it sends, including the volumes of other tasks that must move too.
@@ -243,6 +244,7 @@ func (m *Manager) migrationRequest(w *world.World, plan *Migration, primary *rec
 
 	next.MigrationError = ""
 	next.OnConflict = plan.OnConflict[primary.Key.Name]
+	next.OnUnsaved = plan.OnUnsaved[primary.Key.Name]
 	next.AcceptDamaged = plan.Damaged
 	next.Stamp = m.writer.NextStamp(primary.Stamp)
 	return &next

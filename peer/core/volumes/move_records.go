@@ -82,6 +82,7 @@ func (m *Manager) supersededRecord(volume, oldPrimary *record.Volume, target api
 	next.Stamp = m.writer.NextStamp(volume.Stamp)
 	next.MigrateTo = ""
 	next.OnConflict = ""
+	next.OnUnsaved = ""
 	next.MigrationError = ""
 	next.AcceptDamaged = false
 	next.Failover = nil

@@ -59,6 +59,9 @@ func (p slotPreview) keeps(volume record.AnonymousVolume) bool {
 // That happens when a user copies the name into the job and the task then moves. Otherwise it returns "".
 func (p slotPreview) formerNameAt(path string) string {
 	for _, volume := range p.next.Spec.Volumes {
+		if primary := p.w.PrimaryOf(volume.Source); primary != nil && primary.FormerJob != "" {
+			continue // a user has restored this volume in order to return to its data
+		}
 		if volume.Target == path && volume.Named() && runtime.IsTaskVolumeName(volume.Source, p.slot.Job, p.slot.Slot) {
 			return volume.Source
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -41,4 +42,18 @@ func (m *Manager) RecordUndeleted(volume api.Volume, kind string, incarnation in
 	})
 	next.Outrank(m.index.Volumes[key.Name][0])
 	return record.EncodeVolumes([]*record.Volume{next}, now)
+}
+
+// RecordFormerMount returns the record that marks a restored volume of this node as the former anonymous volume of a job.
+func (m *Manager) RecordFormerMount(name, job, path string, now time.Time) ([]gossip.Record, error) {
+	restored := m.OwnRecord(name)
+	if !restored.Exists() {
+		return nil, world.VolumeNotFound(name)
+	}
+
+	next := *restored
+	next.FormerJob = job
+	next.FormerPath = path
+	next.Stamp = m.writer.NextStamp(restored.Stamp)
+	return record.EncodeVolumes([]*record.Volume{&next}, now)
 }

@@ -40,4 +40,8 @@ type RestoreDeletedRequest struct {
 // SaveSnapshotsResponse is the response to [SaveSnapshots].
 type SaveSnapshotsResponse struct {
 	Saved bool `json:"saved,omitempty"`
+	// Failure says why snapshots that exist nowhere else were not saved. Version 0.8.0 neither sends nor reads it.
+	Failure string `json:"failure,omitempty"`
+	// Foreseeable marks a failure that is no fault of the disk, such as a lack of space.
+	Foreseeable bool `json:"foreseeable,omitempty"`
 }

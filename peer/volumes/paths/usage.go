@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"math"
 	"path/filepath"
 	"syscall"
 
@@ -12,8 +13,14 @@ import (
 
 // DiskUsage returns the disk space allocated to the regular files under a directory.
 func DiskUsage(ctx context.Context, dir string) (api.Bytes, error) {
+	return DiskUsageUpTo(ctx, math.MaxInt64, dir)
+}
+
+// DiskUsageUpTo is like [DiskUsage] for several directories, but stops counting once the sum exceeds a limit. With an error, it returns
+// the sum so far.
+func DiskUsageUpTo(ctx context.Context, limit api.Bytes, dirs ...string) (api.Bytes, error) {
 	var total api.Bytes
-	err := filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
+	count := func(_ string, info fs.FileInfo, err error) error {
 		if errors.Is(err, fs.ErrNotExist) { // a running task may delete files during the walk
 			return nil
 		}
@@ -24,9 +31,18 @@ func DiskUsage(ctx context.Context, dir string) (api.Bytes, error) {
 		if info.Mode().IsRegular() {
 			total += allocatedSize(info)
 		}
+		if total > limit {
+			return filepath.SkipAll
+		}
 		return ctx.Err()
-	})
-	return total, err
+	}
+
+	for _, dir := range dirs {
+		if err := filepath.Walk(dir, count); err != nil {
+			return total, err
+		}
+	}
+	return total, nil
 }
 
 // allocatedSize returns the disk space allocated to a file, divided among its hard links.

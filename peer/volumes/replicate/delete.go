@@ -128,7 +128,7 @@ func (rep *Replicator) deleteFiles(
 	}
 
 	rep.markGone(volume)
-	err = rep.removeKeeping(rep.trashEntry(volume, why), doomedVolume{files: files, parent: parent}, func() error {
+	err = rep.removeKeeping(ctx, rep.trashEntry(volume, why), doomedVolume{files: files, parent: parent}, func() error {
 		// Remove the replica first, since an exited container can block the removal of the volume for a day.
 		if err := parent.RemoveSiblings(why); err != nil {
 			return err

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -19,13 +21,18 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/trash"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/disk"
+	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // This file moves volumes and replicas into the trash, and out of it again.
 
-// measureWait limits how long a prediction measures a replica.
-const measureWait = 3 * time.Second
+// How long files are measured.
+const (
+	measureWait = 3 * time.Second        // to predict whether the duplicate of a replica fits
+	outcomeWait = 2 * time.Second        // to decide whether a low disk keeps a volume
+	sizeWait    = 300 * time.Millisecond // only to tell users how much stays on the disk
+)
 
 // A doomedVolume is a volume that is about to be deleted.
 type doomedVolume struct {
@@ -48,12 +55,68 @@ func replicaPath(parent *paths.Parent) string {
 	return filepath.Join(parent.Name(), parent.Sibling(replicaDir))
 }
 
+// lostDirs lists the directories that the deletion takes from the volume.
+func (v doomedVolume) lostDirs() (dirs []string) {
+	if v.losesData() {
+		dirs = append(dirs, v.files.Dir)
+	}
+	if v.losesReplica() {
+		dirs = append(dirs, replicaPath(v.parent))
+	}
+	return dirs
+}
+
+// linkTarget returns where the data directory leads if a user has replaced it with a symbolic link, and otherwise "".
+func (v doomedVolume) linkTarget() string {
+	target, _ := os.Readlink(v.files.Dir) // it fails for a directory
+	return target
+}
+
+// blockingMount returns a mount point that keeps the engine from deleting the data directory, or "".
+func (v doomedVolume) blockingMount() string {
+	staysAnyway := !v.anonymous && dataSurvivesRemoval(v.files)
+	if staysAnyway || v.linkTarget() != "" {
+		return ""
+	}
+
+	points, _ := mountinfo.PointsIn(v.files.Dir) // the deletion itself checks again
+	if len(points) == 0 {
+		return ""
+	}
+	return filepath.Join(v.files.Dir, points[0])
+}
+
+// unlinkAndRemove calls remove, but first deletes a link that stands for the data directory. Docker refuses to remove such a volume.
+func (v doomedVolume) unlinkAndRemove(remove func() error) error {
+	target := v.linkTarget()
+	if target == "" || !v.losesData() {
+		return remove()
+	}
+	if err := erase.File(erase.Scratch, v.parent.Root, v.parent.Data); err != nil {
+		return err
+	}
+
+	err := remove()
+	if errors.Is(err, runtime.ErrVolumeInUse) {
+		err = errors.Join(err, os.Symlink(target, v.files.Dir))
+	}
+	return err
+}
+
 // outcomeOf decides whether the data of a volume is kept, for predictions and deletions alike.
-func (rep *Replicator) outcomeOf(v doomedVolume) api.VolumeDeletion {
-	if !v.losesData() && !v.losesReplica() {
+func (rep *Replicator) outcomeOf(ctx context.Context, v doomedVolume) api.VolumeDeletion {
+	dirs := v.lostDirs()
+	if len(dirs) == 0 {
 		return api.VolumeDeletion{Outcome: api.DeletionNoData}
 	}
-	if why := rep.cfg.Trash.WhyFinal(v.files); why != "" {
+
+	ctx, cancel := context.WithTimeout(ctx, outcomeWait)
+	defer cancel()
+	why, err := rep.cfg.Trash.WhyFinal(ctx, v.files, dirs)
+	switch {
+	case err != nil:
+		return api.VolumeDeletion{Outcome: api.DeletionUnknown, Reason: "the disk is low on space, and the data was not measured in time"}
+	case why != "":
 		return api.VolumeDeletion{Outcome: api.DeletionFinal, Reason: why}
 	}
 	return api.VolumeDeletion{Outcome: api.DeletionRestorable}
@@ -77,8 +140,24 @@ func (rep *Replicator) PlanDeletion(ctx context.Context, volume string, anonymou
 	}
 	defer parent.Close()
 
-	plan := rep.outcomeOf(doomedVolume{files, parent, anonymous})
-	if plan.Outcome == api.DeletionRestorable && hasCompleteReplica(parent) {
+	doomed := doomedVolume{files, parent, anonymous}
+	if point := doomed.blockingMount(); point != "" {
+		return api.VolumeDeletion{Outcome: api.DeletionBlocked, Reason: "a file system is mounted at " + point}, nil
+	}
+
+	plan := rep.outcomeOf(ctx, doomed)
+	if doomed.losesData() {
+		plan.LinkTarget = doomed.linkTarget()
+	}
+	if plan.Outcome != api.DeletionRestorable {
+		return plan, nil
+	}
+
+	sizeCtx, cancel := context.WithTimeout(ctx, sizeWait)
+	defer cancel()
+	plan.Size, _ = paths.DiskUsageUpTo(sizeCtx, math.MaxInt64, doomed.lostDirs()...) // a partial sum is a lower bound
+
+	if hasCompleteReplica(parent) {
 		ctx, cancel := context.WithTimeout(ctx, measureWait)
 		defer cancel()
 		plan.KeepsSnapshots = rep.cfg.Trash.FitsDuplicate(ctx, replicaPath(parent))
@@ -87,19 +166,20 @@ func (rep *Replicator) PlanDeletion(ctx context.Context, volume string, anonymou
 }
 
 // removeKeeping moves the data that remove would destroy into the trash, and then calls remove. It keeps nothing if entry is nil.
-func (rep *Replicator) removeKeeping(entry *trash.Entry, v doomedVolume, remove func() error) error {
+func (rep *Replicator) removeKeeping(ctx context.Context, entry *trash.Entry, v doomedVolume, remove func() error) error {
 	if entry == nil {
-		return remove()
+		return v.unlinkAndRemove(remove)
 	}
 	removeForGood := func(why any) error {
-		err := remove()
+		err := v.unlinkAndRemove(remove)
 		if err == nil {
 			rep.notify(entry.Volume, api.EventVolumePurged, "the deleted data cannot be restored: %v", why)
 		}
 		return err
 	}
 
-	switch plan := rep.outcomeOf(v); plan.Outcome {
+	// Data of unknown size is kept. The trash measures it later, and evicts it if necessary.
+	switch plan := rep.outcomeOf(ctx, v); plan.Outcome {
 	case api.DeletionNoData:
 		return remove()
 	case api.DeletionFinal:
@@ -136,6 +216,9 @@ func (v doomedVolume) moveTo(entry *trash.Entry) error {
 	if !v.losesData() {
 		return nil
 	}
+	if v.linkTarget() != "" { // only the link moves, so mounts at its target do not matter
+		return renameWithTimeline(v.files.Dir, entry.Path(trash.Data))
+	}
 	return erase.Dir(erase.UserRequested, v.files.Dir, func() error { return renameWithTimeline(v.files.Dir, entry.Path(trash.Data)) })
 }
 
@@ -169,7 +252,7 @@ func (rep *Replicator) DeleteAnonymous(ctx context.Context, entry trash.Entry) e
 	case err != nil:
 		return err
 	case len(files.Writers) > 0:
-		return volumeInUseError(entry.Volume, files)
+		return fmt.Errorf("%w: %s", runtime.ErrVolumeInUse, strings.Join(files.Writers, ", "))
 	}
 
 	_, unlock := rep.cfg.Locks.Acquire(ctx, entry.Volume)
@@ -179,7 +262,7 @@ func (rep *Replicator) DeleteAnonymous(ctx context.Context, entry trash.Entry) e
 		return err
 	}
 	defer parent.Close()
-	return rep.removeKeeping(&entry, doomedVolume{files: files, parent: parent, anonymous: true}, remove)
+	return rep.removeKeeping(ctx, &entry, doomedVolume{files: files, parent: parent, anonymous: true}, remove)
 }
 
 // DeletedSnapshots returns the snapshot times of an entry, the oldest first. It returns none unless the entry has a readable replica.
@@ -219,6 +302,9 @@ func (rep *Replicator) RestoreDeleted(ctx context.Context, entry trash.Entry, at
 		return volumeInUseError(entry.RestoringAs, files)
 	}
 	if entry.Has(trash.Data) {
+		if err := makeWayForLink(entry.Path(trash.Data), files.Dir); err != nil {
+			return err
+		}
 		if entry.RestoringAs == entry.Volume {
 			return renameWithTimeline(entry.Path(trash.Data), files.Dir)
 		}
@@ -230,6 +316,22 @@ func (rep *Replicator) RestoreDeleted(ctx context.Context, entry trash.Entry, at
 		return fmt.Errorf("%s has no readable data", entry.Dir)
 	}
 	return err
+}
+
+// makeWayForLink removes the empty data directory of a new volume if the deleted data is a symbolic link. Unlike a directory, a link
+// cannot be renamed over it.
+func makeWayForLink(deleted, dataDir string) error {
+	info, err := os.Lstat(deleted)
+	if err != nil || info.Mode()&os.ModeSymlink == 0 {
+		return err
+	}
+
+	parent, err := paths.Open(dataDir)
+	if err != nil {
+		return err
+	}
+	defer parent.Close()
+	return erase.File(erase.Scratch, parent.Root, parent.Data) // it fails unless the directory is empty
 }
 
 // SettledSnapshots is like [Replicator.Snapshots], but first waits for an update that the replica has acknowledged and not applied yet.
@@ -247,6 +349,9 @@ func (rep *Replicator) SettledSnapshots(ctx context.Context, volume string) ([]t
 	})
 	return rep.Snapshots(ctx, volume)
 }
+
+// ErrNoSpaceForDuplicate is the error of [Replicator.SaveSnapshots] if the duplicate would make the disk low.
+var ErrNoSpaceForDuplicate = errors.New("the disk has too little space for a duplicate")
 
 // SaveSnapshots duplicates the replica of entry.Volume into the trash. The duplicate shares none of the current files, so a promotion
 // takes no longer than without it.
@@ -276,7 +381,7 @@ func (rep *Replicator) SaveSnapshots(ctx context.Context, entry trash.Entry) err
 	}
 
 	if !rep.cfg.Trash.FitsDuplicate(ctx, replicaPath(parent)) {
-		return errors.New("the disk has too little space for a duplicate")
+		return ErrNoSpaceForDuplicate
 	}
 	return rep.cfg.Trash.Add(entry, files, func(entry *trash.Entry) error {
 		staging := entry.Path(paths.PartialDir)

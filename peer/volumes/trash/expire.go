@@ -2,7 +2,6 @@ package trash
 
 import (
 	"context"
-	"fmt"
 	"path/filepath"
 	"time"
 
@@ -10,11 +9,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/runtime"
-	"github.com/exitae337/orchestergo/runtime/util/disk"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// This file erases entries when they expire, or when their disk space is needed.
+// This file decides whether data can be kept, and erases entries when they expire.
 
 const (
 	day               = 24 * time.Hour
@@ -33,29 +31,32 @@ func (e Entry) Remaining() time.Duration {
 	return day - e.Age
 }
 
-// isLow reports whether a disk has too little space or too few inodes to keep deleted data.
-func isLow(room disk.Room) bool {
-	return room.Free < min(room.Size/5, 20<<30) || room.FreeInodes < min(room.Inodes/10, 1<<20)
-}
-
-// isLowAt reports whether the disk of a path is known to be low.
-func (b *Bin) isLowAt(path string) bool {
-	room, err := b.cfg.Room(path)
-	return err == nil && isLow(room)
-}
-
-// WhyFinal tells users why the data of a volume cannot be kept. It returns "" if it can.
-func (b *Bin) WhyFinal(files runtime.VolumeFiles) string {
+// WhyFinal tells users why the data of a volume cannot be kept. It returns "" if it can. On a low disk it measures dirs, which have that
+// data, and fails if ctx ends before the answer is known.
+func (b *Bin) WhyFinal(ctx context.Context, files runtime.VolumeFiles, dirs []string) (string, error) {
 	records, err := b.cfg.Room(filepath.Dir(b.cfg.Dir))
-	switch {
-	case err == nil && records.Size > 0 && records.Free == 0:
-		return "the disk of the node's data directory is full"
-	case b.isLowAt(diskOf(files)):
-		return "the disk is low on space"
-	case !onSameDisk(filepath.Dir(files.Dir), diskOf(files)):
-		return "the volume has its own file system"
+	if err == nil && records.Size > 0 && records.Free == 0 {
+		return "the disk of the node's data directory is full", nil
 	}
-	return ""
+	if !onSameDisk(filepath.Dir(files.Dir), diskOf(files)) {
+		return "the volume has its own file system", nil
+	}
+
+	room, _ := b.cfg.Room(diskOf(files)) // a disk that cannot be measured does not count as low
+	if !isLow(room) {
+		return "", nil
+	}
+
+	// Earlier entries may give way, and small data may stay. Data that exceeds the allowance is large whatever its exact size.
+	earlier := b.ReserveAt(diskOf(files)).entries(ctx)
+	if ctx.Err() != nil {
+		return "", ctx.Err()
+	}
+	size, err := paths.DiskUsageUpTo(ctx, smallAllowance(room), dirs...)
+	if !wouldKeep(earlier, size, room) {
+		return "the disk is low on space", nil
+	}
+	return "", err
 }
 
 // FitsDuplicate reports whether a second copy of a directory is known to fit on its disk without making that low.
@@ -82,6 +83,7 @@ func (b *Bin) Run(ctx context.Context) {
 	defer b.saveAges()
 
 	savedAt := time.Now()
+	var locatedAt time.Time
 	for ctx.Err() == nil {
 		var next <-chan time.Time
 		if !b.isEmpty() {
@@ -93,6 +95,10 @@ func (b *Bin) Run(ctx context.Context) {
 		case <-next:
 		}
 
+		if time.Since(locatedAt) >= locateEvery && ctx.Err() == nil {
+			locatedAt = time.Now()
+			b.Locate(ctx)
+		}
 		if time.Since(savedAt) >= saveEvery {
 			savedAt = time.Now()
 			b.saveAges()
@@ -122,8 +128,12 @@ func (b *Bin) sweep(ctx context.Context) {
 		}
 	}
 
+	relieved := map[string]bool{}
 	for _, entry := range b.all() {
-		b.evictIf(entry, b.isLowAt)
+		if parent := filepath.Dir(entry.Dir); !relieved[parent] {
+			relieved[parent] = true
+			b.ReserveAt(parent).relieve(ctx)
+		}
 	}
 	for _, entry := range b.List() {
 		b.measure(ctx, entry)
@@ -143,67 +153,4 @@ func (b *Bin) measure(ctx context.Context, entry Entry) api.Bytes {
 		t.entry.Size = max(size, 1)
 	}
 	return size
-}
-
-// evictIf erases an entry before its time if the space of its directory is needed, and reports whether it did.
-func (b *Bin) evictIf(entry Entry, isNeeded func(dir string) bool) bool {
-	if !isNeeded(entry.Dir) {
-		return false
-	}
-
-	b.evicting.Lock()
-	err := ErrNotFound
-	if isNeeded(entry.Dir) { // another eviction may have freed the space
-		err = b.Purge(erase.Expired, entry.Name)
-	}
-	b.evicting.Unlock()
-
-	b.logFailure(entry, err)
-	if err == nil {
-		b.cfg.Notify(entry.Volume, api.EventVolumePurged,
-			fmt.Sprintf("the disk is low on space, so the deleted volume %s was purged ahead of schedule", entry.Name))
-	}
-	return err == nil
-}
-
-// A Reserve is the space that deleted data takes on one disk. Transfers and snapshots count it as free.
-type Reserve struct {
-	bin *Bin
-	dir string
-}
-
-// ReserveAt returns the reserve on the disk of a directory.
-func (b *Bin) ReserveAt(dir string) Reserve { return Reserve{b, dir} }
-
-func (r Reserve) includes(dir string) bool { return onSameDisk(dir, r.dir) }
-
-// Bytes returns the size of the reserve.
-func (r Reserve) Bytes() (total int64) {
-	for _, entry := range r.bin.List() {
-		if r.includes(entry.Dir) {
-			total += int64(r.bin.measure(context.Background(), entry))
-		}
-	}
-	return total
-}
-
-// Release erases the oldest entry of the reserve. It returns false if there is none.
-func (r Reserve) Release() bool {
-	for _, entry := range r.bin.all() {
-		if r.bin.evictIf(entry, r.includes) {
-			return true
-		}
-	}
-	return false
-}
-
-// Relieve erases entries of the reserve, oldest first, while the disk is low. Transfers call it before each write, since they can fill a
-// disk between two checks of [Bin.Run].
-func (r Reserve) Relieve() {
-	if r.bin.isEmpty() || !r.bin.isLowAt(r.dir) {
-		return
-	}
-	for _, entry := range r.bin.all() {
-		r.bin.evictIf(entry, r.bin.isLowAt)
-	}
 }

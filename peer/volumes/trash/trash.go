@@ -11,12 +11,15 @@
 // # Files
 //
 //   - trash.go: entries and their records
-//   - expire.go: when entries are erased
+//   - expire.go: whether data can be kept, and when entries expire
+//   - evict.go: which entries a low disk loses early
+//   - locate.go: entries that have moved with the engine's directory
 //   - files.go: durable changes to directories
 package trash
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -74,6 +77,12 @@ type Entry struct {
 	Age       time.Duration `json:"age"`                // how long agents have run since the deletion
 	Size      api.Bytes     `json:"size,omitempty"`     // 0 until it has been measured
 
+	// Version 0.8.0 does not record the next four fields, and drops them when it saves an entry.
+	CreatedAt time.Time `json:"created_at,omitzero"`
+	Copies    int       `json:"copies,omitempty"` // how many copies the volume was to have
+	Job       string    `json:"job,omitempty"`    // the job that asked for those copies, or whose anonymous volume this was
+	MountPath string    `json:"path,omitempty"`   // where Job mounted the anonymous volume
+
 	// RestoringAs and Incarnation identify the volume that an unfinished restore has created.
 	RestoringAs string `json:"restoring_as,omitempty"`
 	Incarnation int64  `json:"incarnation,omitempty"`
@@ -92,6 +101,11 @@ func mayExist(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
+
 // Config configures a [Bin]. All fields are required.
 type Config struct {
 	Dir    string // holds the records; created on demand
@@ -99,6 +113,8 @@ type Config struct {
 	Room   func(path string) (disk.Room, error)
 	Notify func(volume string, t api.EventType, text string) // publishes a cluster event
 	Log    logrus.FieldLogger
+
+	VolumeFiles func(ctx context.Context, name string) (runtime.VolumeFiles, error) // see [runtime.FilesDriver]
 }
 
 // A Bin has the deleted data of one node. It is safe for concurrent use. A nil Bin has no entries.
@@ -116,6 +132,8 @@ type tracked struct {
 	entry   Entry
 	savedAt time.Time // when entry.Age was right, on the monotonic clock
 	busy    bool
+
+	purgeErr error // why the entry could not be erased, or nil
 }
 
 func (t *tracked) current() Entry {
@@ -183,8 +201,7 @@ func (b *Bin) Add(entry Entry, files runtime.VolumeFiles, fill func(*Entry) erro
 	if entry.BoundDir != "" {
 		entry.Dir = filepath.Join(diskOf(files), ".orch-deleted."+unique)
 	} else {
-		// Docker takes every directory next to its volumes for a volume, so use one that it already has.
-		entry.Dir = filepath.Join(diskOf(files), runtime.EngineVolume, "orch-deleted", unique)
+		entry.Dir = dirInEngine(diskOf(files), unique)
 	}
 
 	defer b.wake()
@@ -278,7 +295,30 @@ func (b *Bin) Save(entry *Entry) error {
 
 // Purge erases an entry.
 func (b *Bin) Purge(why erase.Reason, name string) error {
-	return b.Use(name, func(entry *Entry) error { return b.erase(why, *entry) })
+	return b.Use(name, func(entry *Entry) error {
+		err := b.erase(why, *entry)
+
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if t := b.entries[name]; t != nil && t.purgeErr == nil {
+			t.purgeErr = err
+		}
+		return err
+	})
+}
+
+// FailedPurges returns the first error of each entry that could not be erased, by name.
+func (b *Bin) FailedPurges() map[string]error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	failures := map[string]error{}
+	for name, t := range b.entries {
+		if t.purgeErr != nil {
+			failures[name] = t.purgeErr
+		}
+	}
+	return failures
 }
 
 // erase removes the directory and the record of an entry that the caller is using.

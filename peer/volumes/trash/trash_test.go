@@ -2,6 +2,8 @@ package trash
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -51,15 +53,16 @@ type node struct {
 	t      *testing.T
 	dir    string
 	limit  int
+	engine string // the directory with the engine's volumes
 	events []string
 }
 
 func withNode(t *testing.T, test func(*node)) {
-	synctest.Test(t, func(t *testing.T) { test(&node{t: t, dir: t.TempDir(), limit: 9}) })
+	synctest.Test(t, func(t *testing.T) { test(&node{t: t, dir: t.TempDir(), engine: t.TempDir(), limit: 9}) })
 }
 
 func (n *node) onDisk() (volumes []string) {
-	dirs, _ := os.ReadDir(filepath.Join(n.dir, runtime.EngineVolume, "orch-deleted"))
+	dirs, _ := os.ReadDir(filepath.Join(n.engine, runtime.EngineVolume, "orch-deleted"))
 	for _, dir := range dirs {
 		volume, _, _ := strings.Cut(dir.Name(), "@")
 		volumes = append(volumes, volume)
@@ -74,12 +77,15 @@ func (n *node) open() *Bin {
 			return disk.Room{Size: 100, Free: int64(20 + n.limit - len(n.onDisk()))}, nil
 		},
 		Notify: func(volume string, _ api.EventType, _ string) { n.events = append(n.events, volume) },
+		VolumeFiles: func(_ context.Context, name string) (runtime.VolumeFiles, error) {
+			return runtime.VolumeFiles{Dir: filepath.Join(n.engine, name, Data)}, nil
+		},
 	})
 }
 
 func (n *node) add(volume string) (dir string) {
 	entry := Entry{Name: Name(volume, "engine", time.Now()), Volume: volume}
-	testkit.Must(n.t, n.open().Add(entry, runtime.VolumeFiles{Dir: filepath.Join(n.dir, volume, Data)}, func(entry *Entry) error {
+	testkit.Must(n.t, n.open().Add(entry, runtime.VolumeFiles{Dir: filepath.Join(n.engine, volume, Data)}, func(entry *Entry) error {
 		dir = entry.Dir
 		return os.Mkdir(entry.Path(Data), 0o700)
 	}))
@@ -112,9 +118,9 @@ func TestOnlyUptimeExpiresAnEntry(t *testing.T) {
 
 func TestLowDiskPurgesTheOldestFirst(t *testing.T) {
 	withNode(t, func(n *node) {
-		n.add("older")
+		testkit.Write(n.t, filepath.Join(n.add("older"), Data, "rows"), "data")
 		n.wantAfter(time.Minute, "older")
-		n.add("newer")
+		testkit.Write(n.t, filepath.Join(n.add("newer"), Data, "rows"), "data")
 		n.limit = 1
 		n.wantAfter(time.Minute, "newer")
 		if got := strings.Join(n.events, " "); got != "older" {
@@ -168,5 +174,45 @@ func TestRecordWaitsForItsDisk(t *testing.T) {
 		n.wantAfter(day+time.Hour, "")
 		testkit.Must(n.t, os.Rename(away, dir))
 		n.wantAfter(time.Minute, "")
+	})
+}
+
+func TestEntryFollowsTheEngineDirectory(t *testing.T) {
+	withNode(t, func(n *node) {
+		n.add("db")
+		moved := filepath.Join(n.dir, "moved")
+		testkit.Must(n.t, os.Rename(n.engine, moved))
+		n.engine = moved
+
+		n.wantAfter(time.Minute, "db")
+		if got := n.open().List(); len(got) != 1 || !strings.HasPrefix(got[0].Dir, moved) {
+			n.t.Errorf("got %+v, want one entry in %s", got, moved)
+		}
+		n.wantAfter(day, "")
+	})
+}
+
+// Version 0.8.0 wrote this record. It also has to find these keys in the records of later versions, after a downgrade.
+func TestRecordOfAnOlderRelease(t *testing.T) {
+	withNode(t, func(n *node) {
+		const name = "db@3f9a2c1b"
+		dir := dirInEngine(n.engine, name+"-n1")
+		stored := fmt.Sprintf(`{"name":%q,"volume":"db","project":"shop","kind":"volume","dir":%q,`+
+			`"deleted_at":"2026-01-01T12:00:00Z","age":3600000000000,"size":4096}`, name, dir)
+		path := filepath.Join(n.dir, "deleted", name)
+		testkit.Must(n.t, errors.Join(os.MkdirAll(filepath.Join(dir, Data), 0o700), os.Mkdir(filepath.Dir(path), 0o700)))
+		testkit.Write(n.t, path, stored)
+
+		bin := n.open()
+		if got := bin.List(); len(got) != 1 {
+			n.t.Errorf("got %+v, want one entry", got)
+		}
+		bin.saveAges()
+		if got, err := os.ReadFile(path); string(got) != stored {
+			n.t.Errorf("got the record %s, %v, want %s", got, err, stored)
+		}
+
+		n.wantAfter(22*time.Hour, "db")
+		n.wantAfter(time.Hour+time.Minute, "")
 	})
 }

@@ -62,6 +62,7 @@ func (op *operation) deploy(ctx context.Context, c console.Client) error {
 		op.preparer.values.warnOfNewPasswords()
 		return err
 	}
+	op.planner.data.endedCopies.Report(ctx, op.report, c)
 	return op.applier.showCanaries(ctx, c)
 }
 

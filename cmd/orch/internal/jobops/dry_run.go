@@ -13,14 +13,23 @@ import (
 
 // Store says what w does to data, and puts its job unless that is refused. With --dry-run it returns the job with its plan instead.
 func (ch Changer) Store(ctx context.Context, c console.Client, w preview.Write, o api.WriteOptions) (api.Written, error) {
-	if err := preview.Check(ctx, ch.report(), c, ch.Preview, w); err != nil {
+	flags := ch.Preview
+	if !ch.Detach {
+		flags.Ended = &preview.EndedCopies{}
+	}
+	if err := preview.Check(ctx, ch.report(), c, flags, w); err != nil {
 		return api.Written{}, err
 	}
 	if ch.Preview.DryRun {
 		planned, _, err := preview.Placement(ctx, c, w.Job, nil, o)
 		return api.Written{Job: planned}, err
 	}
-	return c.Put(ctx, w.Job, o)
+
+	written, err := c.Put(ctx, w.Job, o)
+	if err == nil {
+		flags.Ended.Report(ctx, ch.report(), c)
+	}
+	return written, err
 }
 
 // dryRun prints the plans for the named jobs. It is for commands whose write ends in [Changer.Store].

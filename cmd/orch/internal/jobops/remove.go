@@ -50,8 +50,15 @@ func RemoveVolumes(
 			defer preview.WarnOfUnpurged(ctx, session.Env.Report(), c, names)
 		}
 
+		var earlier preview.EarlierDeletions
+		if !scope.Purge {
+			earlier = preview.ListEarlierDeletions(ctx, c)
+		}
+
 		write := func(ctx context.Context, name string) ([]api.VolumeCopy, error) {
-			return removeVolume(ctx, session.Env.Report(), c, name, scope)
+			removed, err := removeVolume(ctx, session.Env.Report(), c, name, scope)
+			earlier.WarnAfterRemoval(session.Env.Report(), removed)
+			return removed, err
 		}
 		return console.ChangeAll(ctx, "remove", names, out, write, func(records []api.VolumeCopy) (output.List[api.VolumeCopy], error) {
 			preview.RemovedVolume(session.Env.Report(), records, scope.Node)
@@ -88,7 +95,12 @@ func removeVolume(ctx context.Context, report output.Reporter, c console.Client,
 	if err != nil {
 		return nil, err
 	}
+	var deletion preview.Deletion
+	if len(entries) > 0 {
+		deletion = preview.PlanDeletion(ctx, c, name)
+	}
 	purged, err := keeper.PurgeVolume(ctx, name, node)
+	deletion.WarnOfKeptFiles(report, purged)
 	return purged, preview.ExplainOlderNode(err)
 }
 

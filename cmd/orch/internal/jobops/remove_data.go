@@ -18,7 +18,8 @@ type volumeRemoval struct {
 	project string   // the project if the command removes all of it, and otherwise ""
 
 	decided bool
-	before  []api.VolumeCopy  // the volumes of the cluster before the command
+	before  []api.VolumeCopy // the volumes of the cluster before the command
+	earlier preview.EarlierDeletions
 	pending []preview.Verdict // not carried out yet
 	removed []api.Job
 }
@@ -69,6 +70,9 @@ func (r *volumeRemoval) decide(ctx context.Context, c console.Client) error {
 		return err
 	}
 	r.pending = removal.Decide(r.before)
+	if len(r.pending) > 0 {
+		r.earlier = preview.ListEarlierDeletions(ctx, c)
+	}
 	r.decided = true
 	return nil
 }
@@ -97,6 +101,7 @@ func (r *volumeRemoval) removeJob(ctx context.Context, c console.Client, name st
 		if _, err := removeRestorably(ctx, r.env.Report(), c, v.Name, ""); err != nil && api.CodeOf(err) != api.VolumeNotFound {
 			return w, fmt.Errorf("removed the job, but failed to remove its volume %s: %w", v.Name, err)
 		}
+		r.earlier.WarnAfterRemoval(r.env.Report(), v.Entries)
 		tellRemoved(r.env, v.Name, r.before)
 		tellWhatStays(r.env, w.Job, v.Name, r.before)
 	}

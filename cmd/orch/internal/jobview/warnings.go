@@ -126,13 +126,15 @@ func movable(jobs []api.Job) []api.Job {
 // node. Advice tells how to make that a named volume: %[1]s is its path in the container, and %[2]s its name. If the request for the
 // volumes fails, it prints nothing.
 func warnOfAnonymousVolumes(ctx context.Context, report output.Reporter, c console.Client, advice string, jobs ...api.Job) {
-	jobs = movable(jobs)
 	if !slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Image != "" && j.Type != api.BatchJob }) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	all, _ := c.Volumes(ctx)
+	all = warnOfRestoredVolumes(report, all, advice, jobs)
+
+	jobs = movable(jobs)
 	told := map[string]bool{}
 	for _, v := range all {
 		if v.Path == "" || len(v.Jobs) != 1 || told[v.Jobs[0]+v.Path] {

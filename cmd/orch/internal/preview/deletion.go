@@ -2,7 +2,6 @@ package preview
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +15,9 @@ import (
 
 // planTimeout leaves a command the time for its removal if a node is slow to predict the outcome.
 const planTimeout = 8 * time.Second
+
+// largeData is the size from which users are told that deleted data still takes disk space.
+const largeData = 1 << 30
 
 // VolumesForRemoval lists the volumes from which a command selects those to delete. It waits for slow nodes, and warns if one may have
 // been missed.
@@ -62,6 +64,7 @@ func (d Deletion) Warn(report output.Reporter, entries []api.VolumeCopy) (restor
 		report.Warnf("it is unknown whether volume %s can be restored: %v. To check: orch volume ls --deleted", d.volume, d.err)
 	}
 
+	d.WarnOfKeptFiles(report, entries)
 	for _, entry := range entries {
 		switch plan := d.planFor(entry); plan.Outcome {
 		case api.DeletionRestorable:
@@ -76,10 +79,27 @@ func (d Deletion) Warn(report output.Reporter, entries []api.VolumeCopy) (restor
 	return restorable
 }
 
+// WarnOfKeptFiles prints which of the volume's entries have files that even a purge does not delete.
+func (d Deletion) WarnOfKeptFiles(report output.Reporter, entries []api.VolumeCopy) {
+	for _, entry := range entries {
+		plan := d.planFor(entry)
+		if plan.Outcome == api.DeletionBlocked {
+			report.Warnf("%s is not deleted while %s. The files of that file system are kept, and the node deletes the rest once you "+
+				"unmount it", describe(entry), plan.Reason)
+		}
+		if plan.LinkTarget != "" {
+			report.Warnf("%s is a link to %s. Only the link is deleted, and the files are kept", describe(entry), plan.LinkTarget)
+		}
+	}
+}
+
 // Preview prints for a dry run whether the given entries of the volume could be restored.
 func (d Deletion) Preview(report output.Reporter, entries []api.VolumeCopy) {
 	for _, entry := range d.Warn(report, entries) {
 		report.DryRunf("%s could be restored for 24 hours", describe(entry))
+		if size := d.planFor(entry).Size; size >= largeData {
+			report.DryRunf("%s would keep using at least %s of disk space until it expires or is purged", describe(entry), size)
+		}
 	}
 }
 
@@ -98,8 +118,7 @@ func (d Deletion) Report(report output.Reporter, removed []api.VolumeCopy) {
 		plan := d.planFor(entry)
 		as := d.volume
 		if entry.Engine != current || isNameTaken {
-			_, id, _ := strings.Cut(plan.Name, "@")
-			as = fmt.Sprintf("%.100s-%s", d.volume, id)
+			as = api.DeletedVolume{Name: plan.Name}.SpareName()
 		}
 
 		what := describe(entry)
@@ -109,6 +128,10 @@ func (d Deletion) Report(report output.Reporter, removed []api.VolumeCopy) {
 		report.Notef("To restore %s within 24 hours: orch volume restore %s --as %s", what, plan.Name, as)
 		if entry.Path != "" {
 			report.Notef("It was an anonymous volume. To use it again, mount the restored volume by its name at %s", entry.Path)
+		}
+		if plan.Size >= largeData {
+			report.Notef("Until then, it keeps using at least %s of disk space. To free the space now: orch volume rm --purge %s",
+				plan.Size, plan.Name)
 		}
 	}
 }
@@ -141,23 +164,6 @@ func (d Deletion) planFor(entry api.VolumeCopy) api.VolumeDeletion {
 // keepsSnapshots reports whether each of the copies can be duplicated before a move makes it the primary.
 func (d Deletion) keepsSnapshots(copies []api.VolumeCopy) bool {
 	return !slices.ContainsFunc(copies, func(entry api.VolumeCopy) bool { return !d.planFor(entry).KeepsSnapshots })
-}
-
-// describeEndedCopies prints whether the copies of a volume can be restored after their number is lowered.
-func describeEndedCopies(ctx context.Context, report output.Reporter, c console.Client, volume string, f Flags) {
-	deletion := PlanDeletion(ctx, c, volume)
-	entries, _ := c.Volume(ctx, volume) // the write that follows reports a broken connection
-	copies := slices.DeleteFunc(entries, func(entry api.VolumeCopy) bool { return !entry.Copy })
-	if f.DryRun {
-		deletion.Preview(report, copies)
-	} else {
-		deletion.Report(report, copies)
-	}
-
-	// The primary decides on each copy only after the change.
-	if len(copies) > 0 && !f.DryRun {
-		report.Notef("A copy that stays, or is set aside because its last update fails, needs no restore. To find it: orch volume ls")
-	}
 }
 
 // DeletedVolumes lists the deleted data of the cluster, and warns of the nodes that may have more.

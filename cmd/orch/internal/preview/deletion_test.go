@@ -40,3 +40,16 @@ func TestOneRestoreCommandReusesTheName(t *testing.T) {
 		}
 	}
 }
+
+func TestLargeDeletedDataIsNamedWithItsPurgeCommand(t *testing.T) {
+	for size, want := range map[api.Bytes]bool{largeData - 1: false, 7 << 30: true} {
+		plan := api.VolumeDeletion{Name: "db@a", Engine: "a", Outcome: api.DeletionRestorable, Size: size}
+		deletion := Deletion{volume: "db", plans: []api.VolumeDeletion{plan}}
+		var printed strings.Builder
+		deletion.Report(output.ReportTo(&printed), []api.VolumeCopy{{Name: "db", Engine: "a", NodeName: "a"}})
+
+		if got := strings.Contains(printed.String(), "orch volume rm --purge db@a"); got != want {
+			t.Errorf("%s: got\n%swant a purge command: %t", size, &printed, want)
+		}
+	}
+}

@@ -46,8 +46,8 @@ func Evacuation(report output.Reporter, all []api.VolumeCopy, node api.NodeID, p
 		switch {
 		case len(copies) == 0:
 		case plan != nil && plan(v.Name).keepsSnapshots(copies):
-			report.Notef("If volume %s moves to a node with a copy, its earlier snapshots are kept. To find them: orch volume ls --deleted",
-				v.Name)
+			report.Notef("If volume %s moves to a node with a copy, its earlier snapshots are kept, unless that node runs short of "+
+				"disk space first. To find them: orch volume ls --deleted", v.Name)
 		case len(copies) == 1:
 			report.Warnf("all snapshots of volume %s are deleted if it moves to %s, which has its only copy, "+
 				"unless that node can duplicate the copy", v.Name, copies[0].NodeName)

@@ -17,6 +17,9 @@ import (
 type Flags struct {
 	DryRun      bool
 	WithoutData bool
+
+	// Ended collects the copies that the writes may delete, for a command that reports them afterwards. It may be nil.
+	Ended *EndedCopies
 }
 
 // A Write is a job that a command is about to store.
@@ -32,6 +35,7 @@ type Write struct {
 // start on other data than the newest, or if copies would go although the user has named no number. It changes nothing.
 func Check(ctx context.Context, report output.Reporter, c console.Client, f Flags, writes ...Write) error {
 	var messages []output.Message
+	var newVolumes []string
 	for _, w := range writes {
 		WarnOfScaleDown(ctx, output.Collect(&messages), c, w.Old, w.Job)
 
@@ -60,8 +64,12 @@ func Check(ctx context.Context, report output.Reporter, c console.Client, f Flag
 			if d.Effect == api.CopiesEnded {
 				describeEndedCopies(ctx, output.Collect(&messages), c, d.Source, f)
 			}
+			if d.Effect == api.DataNew {
+				newVolumes = append(newVolumes, d.Source)
+			}
 		}
 	}
+	noteDeletedNamesakes(ctx, output.Collect(&messages), c, newVolumes)
 
 	for i, m := range messages {
 		if slices.Index(messages, m) == i { // jobs can share a volume

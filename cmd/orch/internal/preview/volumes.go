@@ -116,6 +116,7 @@ func RemoveVolumes(ctx context.Context, report output.Reporter, c console.Client
 		}
 		if purge {
 			report.DryRunf("the deletion of %s would be final", name)
+			PlanDeletion(ctx, c, name).WarnOfKeptFiles(report, own)
 		} else {
 			PlanDeletion(ctx, c, name).Preview(report, NotSetAside(own, node))
 		}

@@ -58,10 +58,10 @@ With --deleted, list the deleted volumes and copies that orch volume restore can
 the snapshots that were saved before a move.`,
 		Example: `  orch volume ls
   orch volume ls -f node=vps2
-  orch volume ls --deleted`,
+  orch volume ls --deleted -f project=shop`,
 	}
 	cmd.Flags().BoolVar(&deleted, "deleted", false, "list the deleted volumes that can be restored")
-	l.RegisterList(cmd, cli.FilterKey{Name: "node"}, cli.FilterKey{Name: "job"})
+	l.RegisterList(cmd, cli.FilterKey{Name: "node"}, cli.FilterKey{Name: "job"}, cli.FilterKey{Name: "project"})
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if deleted {
 			return cli.CheckList[api.DeletedVolume](&l, env, cmd)
@@ -81,7 +81,7 @@ the snapshots that were saved before a move.`,
 }
 
 func keepVolume(v api.VolumeCopy, filters map[string][]string) bool {
-	return cli.Matches(filters["node"], v.NodeName) &&
+	return cli.Matches(filters["node"], v.NodeName) && cli.Matches(filters["project"], v.Project) &&
 		(len(filters["job"]) == 0 || slices.ContainsFunc(v.Jobs, func(job string) bool { return cli.Matches(filters["job"], job) }))
 }
 
@@ -206,7 +206,8 @@ aside have their own names and are kept. A host directory that backs a volume is
 
 The data can be restored for 24 hours, unless its disk runs low: see orch volume restore. With
 --purge, it is deleted permanently. That needs the admin role, and also works for the names in
-orch volume ls --deleted.
+orch volume ls --deleted. On a terminal, you are asked before a live volume is purged if deleted
+data of the same name also exists.
 
 With --node, only the data on that node is removed. This also works while jobs use the volume,
 if the node has a copy or other data that their tasks do not use. Writes that exist only on a
@@ -218,7 +219,8 @@ volumes, so naming any of them removes the same data.`,
 	}
 	cmd.Flags().StringVar(&scope.Node, "node", "", "remove only the data on this `NODE`")
 	cmd.Flags().BoolVar(&scope.Purge, "purge", false, "delete the data permanently, instead of keeping it for 24 hours")
-	var dryRun bool
+	var dryRun, yes bool
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before a live volume is purged")
 	cli.DryRunFlag(cmd, &dryRun)
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		if dryRun {
@@ -226,6 +228,12 @@ volumes, so naming any of them removes the same data.`,
 				return preview.RemoveVolumes(ctx, env.Report(), c, names, scope.Node, scope.Purge)
 			})
 		}
+		if scope.Purge && !yes && env.IsTerminal(env.Stdin) {
+			if err := confirmPurge(env, cmd, names, scope.Node); err != nil {
+				return err
+			}
+		}
+
 		out := &output.Collector[api.VolumeCopy]{Out: env.Stdout, Printer: volumePrinter(env), Options: f.Options}
 		return jobops.RemoveVolumes(cmd.Context(), cli.NewSession(env, cmd), names, scope, out)
 	}

@@ -1,9 +1,12 @@
 package volumecmd
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -26,7 +29,9 @@ func listDeleted(env *console.Env, cmd *cobra.Command, l *cli.ListFlags) error {
 			if err != nil {
 				return output.List[api.DeletedVolume]{}, err
 			}
-			return output.All(slices.DeleteFunc(all, func(v api.DeletedVolume) bool { return !cli.Matches(l.Filters["node"], v.NodeName) }))
+			return output.All(slices.DeleteFunc(all, func(v api.DeletedVolume) bool {
+				return !cli.Matches(l.Filters["node"], v.NodeName) || !cli.Matches(l.Filters["project"], v.Project)
+			}))
 		})
 }
 
@@ -51,6 +56,10 @@ func deletedPrinter(env *console.Env) output.Printer[api.DeletedVolume] {
 			{Head: "EXPIRES", Key: "expires_at", Age: true,
 				Cell:  func(v row) string { return "in " + output.Since(v.ExpiresAt, env.Now()) },
 				Value: func(v row) string { return output.Timestamp(v.ExpiresAt) }},
+			{Head: "CREATED", Key: "created_at", Age: true, Cell: func(v row) string { return output.Ago(env.Now(), v.CreatedAt) },
+				Value: func(v row) string { return output.Timestamp(v.CreatedAt) }},
+			{Head: "PROJECT", Key: "project", Cell: func(v row) string { return cmp.Or(v.Project, "-") },
+				Value: func(v row) string { return v.Project }},
 		},
 	}
 }
@@ -67,4 +76,19 @@ func deletedHistory(ctx context.Context, env *console.Env, c console.Client, nam
 		past = append(past, snapshotTime{At: at, Nodes: []string{deleted.NodeName}})
 	}
 	return output.All(past)
+}
+
+// confirmPurge asks before live volumes are purged if the user may have meant their deleted data.
+func confirmPurge(env *console.Env, cmd *cobra.Command, names []string, node string) error {
+	var doubtful []string
+	err := cli.WithTimeout(env, cmd, func(ctx context.Context, c console.Client) (err error) {
+		doubtful, err = preview.DoubtfulPurges(ctx, env.Report(), c, names, node)
+		return err
+	})
+	if err != nil || len(doubtful) == 0 {
+		return err
+	}
+
+	question := fmt.Sprintf("Permanently delete the live data of %s, not the deleted data?", strings.Join(doubtful, ", "))
+	return console.Confirm(cmd.Context(), env, question)
 }

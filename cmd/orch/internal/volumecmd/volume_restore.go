@@ -143,6 +143,9 @@ never overwritten.`,
 			} else if api.IsDeletedVolumeName(v.From) {
 				env.Report().Notef("Restored %s as volume %s on node %s", v.From, v.Name, m.NodeName)
 			}
+			if m := made[0]; m.Reason != "" && api.IsDeletedVolumeName(v.From) {
+				env.Report().Warnf("volume %s: %s", v.Name, m.Reason)
+			}
 			_, err = fmt.Fprintln(env.Stdout, v.Name)
 			return err
 		})

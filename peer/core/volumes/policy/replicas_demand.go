@@ -81,6 +81,7 @@ func (r ReplicaRules) mergeDemand(name string, jobs []*record.Job, stored record
 	// A job that is removed or rolled back must not take the copies with it. Keep all that no user has removed.
 	remaining := r.countAfterRemovals(name, stored.Count)
 	demand.Ask = record.Ask{Count: max(demand.Count, remaining)}
+	demand.FormerJob = cmp.Or(stored.Job, stored.FormerJob)
 	return demand, false
 }
 
