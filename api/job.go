@@ -138,6 +138,8 @@ type Job struct {
 
 	Durability *Durability `json:"durability,omitempty"` // set only in the response to a write that too few nodes have persisted yet
 	Plan       *Plan       `json:"plan,omitempty"`       // set only in the response to a dry run
+	// Warnings lists the risks to data or access that a write causes. It is set only in the response to a write or a dry run.
+	Warnings []Warning `json:"warnings,omitempty"`
 }
 
 // RolledBack describes an automatic rollback to an earlier version of a job, caused by a task that failed soon after an update.

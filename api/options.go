@@ -272,6 +272,7 @@ func optionTable() []option {
 		{field: "rolled_back", readOnly: true},
 		{field: "durability", readOnly: true},
 		{field: "plan", readOnly: true},
+		{field: "warnings", readOnly: true},
 	}
 }
 

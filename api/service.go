@@ -16,6 +16,8 @@ type Written struct {
 	// DataWarning says which task will not get its newest data because the write has changed its mounts. Versions up to 0.7.0
 	// leave it empty.
 	DataWarning string `json:",omitempty"`
+	// Warnings lists the risks to data or access that the write causes. Versions up to 0.8.0 leave it empty.
+	Warnings []Warning `json:",omitempty"`
 }
 
 // Durable reports whether enough nodes have persisted the write. If not, replication is still in progress, and the write is lost if the

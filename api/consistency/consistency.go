@@ -28,6 +28,8 @@ type Node interface {
 	LookUpTokens(ctx context.Context)
 	// RemovedJob returns the last specification of a removed job, without its variables and hooks.
 	RemovedJob(name string) (api.Job, bool)
+	// MayHaveOlderMember reports whether a member runs 0.8.0 or earlier, or is down and its version is unknown.
+	MayHaveOlderMember() bool
 }
 
 // A Reason says why a request was not ordered with the other requests for its name.

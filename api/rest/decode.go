@@ -377,7 +377,7 @@ func jsonType(t reflect.Type) string {
 func readOnly(name string) bool {
 	switch name {
 	case "id", "generation", "etag", "template_hash", "created_at",
-		"updated_at", "coordinator", "status", "durability", "plan", "rolled_back":
+		"updated_at", "coordinator", "status", "durability", "plan", "rolled_back", "warnings":
 		return true
 	}
 	return false

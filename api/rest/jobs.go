@@ -162,13 +162,13 @@ func (s *Server) store(w http.ResponseWriter, r *http.Request, do func(api.Servi
 			return err
 		}
 		setETag(w, planned)
-		return writeJSON(w, http.StatusOK, planned)
+		return writeJSON(w, http.StatusOK, s.withWarnings(w, planned, planned.Warnings))
 	}
 	wr, err := do(s.cfg.Service, r.Context(), job, o)
 	if err != nil {
 		return err
 	}
-	return writeWritten(w, wr)
+	return s.writeWritten(w, wr)
 }
 
 // readJob reads and validates a job and its write options. A name in the path sets the job's name, and any name in the body must match.
@@ -248,7 +248,7 @@ func (c *Client) Plan(ctx context.Context, job api.Job, create bool, o api.Write
 	if create {
 		rt = createJob
 	}
-	return rt.call(ctx, c, request{name: job.Name, query: parameters("dry_run", "true"), body: job.Spec(), opts: o})
+	return c.dryRun(ctx, rt, request{name: job.Name, query: parameters("dry_run", "true"), body: job.Spec(), opts: o})
 }
 
 // History implements api.Service.

@@ -108,11 +108,12 @@ func (s schemas) ref(t reflect.Type, sent bool) object {
 	return object{"$ref": "#/components/schemas/" + name}
 }
 
-// words returns the schema of a named string type, with its values if it has constants. The kinds of alerts are an open set. As an enum
-// they would also rename the error codes in generated clients, since both have table_full.
+// words returns the schema of a named string type, with its values if it has constants. The kinds of alerts and warnings are open sets.
+// As an enum, the alerts would also rename the error codes in generated clients, since both have table_full.
 func (s schemas) words(t reflect.Type) object {
 	o := object{"type": "string"}
-	if values := s.source.values[t.Name()]; len(values) > 0 && t != reflect.TypeFor[api.AlertKind]() {
+	isOpen := t == reflect.TypeFor[api.AlertKind]() || t == reflect.TypeFor[api.WarningCode]()
+	if values := s.source.values[t.Name()]; len(values) > 0 && !isOpen {
 		o["enum"] = values
 	}
 	return o

@@ -47,10 +47,28 @@ func (s *Server) planJob(w http.ResponseWriter, r *http.Request) (api.Job, error
 	if err != nil {
 		return api.Job{}, err
 	}
-	return planner.PlanAfter(r.Context(), in.Job.Spec(), in.Assumed, o)
+	planned, err := planner.PlanAfter(r.Context(), in.Job.Spec(), in.Assumed, o)
+	if err != nil {
+		return api.Job{}, err
+	}
+	return s.withWarnings(w, planned, planned.Warnings), nil
 }
 
 // PlanAfter implements api.StepPlanner. It fails with NotFound if the node runs version 0.6.0 or older.
 func (c *Client) PlanAfter(ctx context.Context, job api.Job, assumed []api.AssumedTask, o api.WriteOptions) (api.Job, error) {
-	return planJob.call(ctx, c, request{name: job.Name, body: planStep{Job: job.Spec(), Assumed: assumed}, opts: o})
+	return c.dryRun(ctx, planJob, request{name: job.Name, body: planStep{Job: job.Spec(), Assumed: assumed}, opts: o})
+}
+
+// dryRun calls a route that plans a write.
+func (c *Client) dryRun(ctx context.Context, rt routeTo[api.Job], q request) (api.Job, error) {
+	res, err := rt.send(ctx, c, q)
+	if err != nil {
+		return api.Job{}, err
+	}
+	defer res.Body.Close()
+
+	var planned api.Job
+	err = decodeResponse(res, &planned)
+	planned.Warnings = getWarnings(res.Header, planned.Warnings)
+	return planned, err
 }

@@ -107,7 +107,7 @@ func writeRoute(do func(*Server, http.ResponseWriter, *http.Request) (api.Writte
 		if err != nil {
 			return err
 		}
-		return writeWritten(w, wr)
+		return s.writeWritten(w, wr)
 	}
 	return routeTo[api.Job]{rt}
 }

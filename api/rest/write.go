@@ -73,7 +73,7 @@ func setETag(w http.ResponseWriter, job api.Job) {
 
 // writeWritten writes the response to a job write. The status is 202 if the write is not durable yet. Otherwise it is 201 for a new job and
 // 200 for an existing job.
-func writeWritten(w http.ResponseWriter, wr api.Written) error {
+func (s *Server) writeWritten(w http.ResponseWriter, wr api.Written) error {
 	h, status := w.Header(), http.StatusOK
 	stored := api.Durability{Disks: wr.Disks, Wanted: wr.Wanted}
 	setDurability(h, stored)
@@ -98,7 +98,7 @@ func writeWritten(w http.ResponseWriter, wr api.Written) error {
 	if wr.DataWarning != "" {
 		h.Add("Warning", dataWarningPrefix+strconv.QuoteToASCII(wr.DataWarning))
 	}
-	return writeJSON(w, status, wr.Job)
+	return writeJSON(w, status, s.withWarnings(w, wr.Job, wr.Warnings))
 }
 
 // setDurability sets the headers that say how safely a write is stored.
@@ -147,5 +147,7 @@ func (c *Client) write(ctx context.Context, rt routeTo[api.Job], q request) (api
 		return api.Written{}, fmt.Errorf("the write was accepted, but its response cannot be read: %w", err)
 	}
 	wr.Job.Durability = nil // the same as Disks and Wanted
+	wr.Warnings = getWarnings(res.Header, wr.Job.Warnings)
+	wr.Job.Warnings = nil
 	return wr, nil
 }

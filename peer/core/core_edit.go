@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
+	"github.com/exitae337/orchestergo/peer/core/warnings"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -51,11 +52,14 @@ func (c *Core) DryRun(ch change.Change, search *policy.Search, now time.Time) (a
 
 	old := c.index.Job(ch.Name)
 	plan := &api.Plan{Action: planAction(old, next), Slots: []api.PlanSlot{}}
+	w := c.view(now)
+	var risks []api.Warning
 	if next == nil {
 		next = old // the job is unchanged
+	} else {
+		risks = warnings.Of(old, next, func() *world.World { return w })
 	}
 
-	w := c.view(now)
 	var scheduleStatus *api.Status
 	if next.Lifecycle().Scheduled {
 		scheduleStatus = status.OfJob(w, next)
@@ -68,6 +72,7 @@ func (c *Core) DryRun(ch change.Change, search *policy.Search, now time.Time) (a
 
 	job := *preview.PublicSpec()
 	job.Plan = plan
+	job.Warnings = risks
 	job.Status = scheduleStatus
 	job.ETag = ""
 	if old != nil && !old.Removed {

@@ -483,7 +483,8 @@ var drawnFields = map[string]string{
 
 // fieldsLeftOut are the fields of a job that no year draws, by the reason.
 var fieldsLeftOut = map[string]string{
-	"nodes set it": "ID, Generation, ETag, Template, CreatedAt, UpdatedAt, Coordinator, Status, RolledBack, Durability, Plan, Digest",
+	"nodes set it": "ID, Generation, ETag, Template, CreatedAt, UpdatedAt, Coordinator, Status, RolledBack, Durability, Plan, " +
+		"Warnings, Digest",
 	"only a real engine acts on it": "HostNamespaces, Devices, CapAdd, User, WorkingDir, Entrypoint, Hostname, " +
 		"ExtraHosts, Init, ReadOnly, Tmpfs, Ulimits, CapDrop, StopSignal, ShmSize, Sysctls, GroupAdd, StdinOpen, TTY, Logging, " +
 		"PidsLimit, NewPrivileges, GPUs, ContainerLabels, Healthcheck",

@@ -110,7 +110,7 @@ func (r *Reader) redactFields(pointer any, of subject) {
 // job redacts a job. Its owner gets the specification exactly as stored, so that writing it back changes nothing.
 func (r *Reader) job(j *api.Job, of subject) {
 	j.Template = r.hash(j.Name, j.Template)
-	for _, part := range []any{&j.Status, &j.RolledBack, &j.Plan} {
+	for _, part := range []any{&j.Status, &j.RolledBack, &j.Plan, &j.Warnings} {
 		r.walk(reflect.ValueOf(part).Elem(), of)
 	}
 	if r.who.Has(*j) {

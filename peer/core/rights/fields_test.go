@@ -45,7 +45,7 @@ var checked = map[string]func(*api.Job){
 // harmless has the fields that give a task nothing of its node or of others, with the reason.
 var harmless = map[string]string{
 	"the cluster sets it": `id generation etag template_hash created_at updated_at coordinator status
-		rolled_back durability plan secrets.version`,
+		rolled_back durability plan warnings secrets.version`,
 	"it acts inside the container": `pull command env user working_dir entrypoint extra_hosts init read_only tmpfs ulimits.soft
 		ulimits.hard cap_drop stop_signal shm_size sysctls group_add stdin_open tty pids_limit
 		new_privileges attended logging.driver logging.options

@@ -62,6 +62,7 @@ type Node struct {
 	SupportsPerVolumeMoves   bool
 	SupportsAnonymousVolumes bool // the node records anonymous volumes, and migrates them with their tasks
 	MeasuresCPU              bool // the bids of the node can count the CPU in use
+	KnowsWarnings            bool // the node accepts a job with the field "warnings", as 0.9.0 and later do
 	Zone                     string
 	Drivers                  []string // the drivers that work on the node
 	DriverErrors             string   // the drivers that do not work and why, as "driver: why; driver: why"

@@ -66,6 +66,7 @@ func (n *Node) ReadTags(tags map[string]string) {
 	n.SupportsPerVolumeMoves = level >= 2
 	n.SupportsAnonymousVolumes = level >= 3
 	n.MeasuresCPU = level >= 3 // also added in 0.6.0, and there is no space for a tag of its own
+	n.KnowsWarnings = level >= 4
 	n.SupportsSpares = DetectsSilence(tags)
 }
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"reflect"
+	"sync"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/rights"
-	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/warnings"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -50,7 +50,10 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 		if err != nil {
 			return api.Written{}, err
 		}
-		warning := s.dataWarning(old, next)
+		var risks []api.Warning
+		if !ch.IsAutomatic {
+			risks = warnings.Of(old, next, sync.OnceValue(s.View))
+		}
 		wanted := s.Disks()
 		ack, stale, err := s.store(ctx, write.lock, wanted, anyDisk, recs)
 		// A job that fills all disks has to be removable. The user is told on how many disks the write is.
@@ -60,7 +63,8 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 		if len(ack.Greater) == 0 {
 			w, err := s.written(recs[0], ack.Disks, wanted)
 			w.Created = old == nil || old.Removed
-			w.DataWarning = warning
+			w.Warnings = risks
+			w.DataWarning = dataWarning(risks)
 			if next.Removed { // a tombstone has no variables and hooks, but the response does
 				spec := old.Spec.Spec()
 				w.Job.Env = maps.Clone(spec.Env)
@@ -132,17 +136,11 @@ func (s *State) prepare(ctx context.Context, w *jobWrite) (err error) {
 	}
 }
 
-// dataWarning describes the first task that would miss its newest data if next replaced old, which may be nil. It returns "" if there is
-// none, or if the write keeps the mounts and so is not the cause.
-func (s *State) dataWarning(old, next *record.Job) string {
-	keepsMounts := old != nil && !old.Removed && reflect.DeepEqual(old.Spec.Volumes, next.Spec.Volumes)
-	if next.Removed || len(next.Spec.Volumes) == 0 || keepsMounts {
-		return ""
-	}
-
-	for _, data := range volumes.Preview(s.View(), next) {
-		if data.Effect == api.DataOther || data.Effect == api.DataBarred {
-			return data.Detail
+// dataWarning returns the value of [api.Written.DataWarning] for a write with these warnings.
+func dataWarning(all []api.Warning) string {
+	for _, warning := range all {
+		if warning.Code == api.WarnOtherData || warning.Code == api.WarnDataBarred {
+			return warning.Detail
 		}
 	}
 	return ""
