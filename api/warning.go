@@ -18,3 +18,31 @@ const (
 	WarnOtherData    WarningCode = "other_data"    // a task may start with outdated data
 	WarnDataBarred   WarningCode = "data_barred"   // a task cannot start, because no eligible node has its data
 )
+
+// Warnings about data that a job stops using, or may not find.
+const (
+	WarnDataLeft       WarningCode = "data_left"       // a task stops using a volume or directory, whose data stays in place
+	WarnDataSplit      WarningCode = "data_split"      // a task cannot start, because its volumes are on different nodes
+	WarnDataUncertain  WarningCode = "data_uncertain"  // in a dry run: the search for a volume found none, several, or an unusable one
+	WarnCopiesDeleted  WarningCode = "copies_deleted"  // copies of a volume are deleted with their snapshots
+	WarnForeignVolume  WarningCode = "foreign_volume"  // a volume that is named after the job's project belongs to another project
+	WarnNetworkVolume  WarningCode = "network_volume"  // after a failover, the old and the new task may write to a network volume
+	WarnStaleDirectory WarningCode = "stale_directory" // a drain moves a volume away from its host directory
+	WarnStepBlocked    WarningCode = "step_blocked"    // a pre_start step fails, because its running service writes to the same data
+)
+
+// Warnings about access, and about what a write replaces.
+const (
+	WarnGuardLost      WarningCode = "guard_lost"      // a domain loses an access rule
+	WarnDomainAccess   WarningCode = "domain_access"   // a domain's access rules can be bypassed, are missing, or are inherited
+	WarnLoginMissing   WarningCode = "login_missing"   // a domain rejects all requests, because it has no login service
+	WarnNameTaken      WarningCode = "name_taken"      // the job takes a DNS name from a job of another project
+	WarnEgressChanged  WarningCode = "egress_changed"  // a job gains or loses access to the LAN and the internet
+	WarnNotIsolated    WarningCode = "not_isolated"    // the job's networks are not enforced, because the cluster is open
+	WarnSecretMissing  WarningCode = "secret_missing"  // the job mounts a secret that does not exist
+	WarnProjectChanged WarningCode = "project_changed" // the write replaces a job of another project
+	WarnOtherOrigin    WarningCode = "other_origin"    // the job's project was deployed from another repository or directory
+	WarnProjectLocked  WarningCode = "project_locked"  // a deploy holds the lock of the job's project
+	WarnWorkRepeated   WarningCode = "work_repeated"   // an update makes a batch job repeat tasks that have begun
+	WarnNoCanary       WarningCode = "no_canary"       // an update with canaries replaces every task
+)

@@ -55,7 +55,7 @@ func TestReadOnlyFieldsAreIgnored(t *testing.T) {
 			skipped++
 		}
 	}
-	equal(t, "read-only fields", skipped, 11)
+	equal(t, "read-only fields", skipped, 12)
 }
 
 func TestAnyValidJobArrivesAsItWasSent(t *testing.T) {

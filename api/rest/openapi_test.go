@@ -312,6 +312,9 @@ func answers(s schemas, rt rest.Route) object {
 	if rt.Write {
 		heads = append(heads, "Orch-Durable", "Orch-Existed", "Orch-Refused", "Orch-Unresolved", "Warning")
 	}
+	if rt.Write || slices.Contains([]string{"planJob", "rollBackJob", "rollBackProject"}, rt.ID) {
+		heads = append(heads, "Orch-Request-Warning")
+	}
 	if !rt.Write && rt.Method != http.MethodGet {
 		heads = append(heads, "Orch-Durable", "Warning")
 	}
@@ -399,6 +402,8 @@ func headers() object {
 		"WWW-Authenticate": "Bearer",
 		"Warning":          "199: how many nodes have the write on disk so far; 299: a task will not get its newest data",
 
+		"Orch-Request-Warning": "one Warning as JSON, repeated for as many as fit in 2500 bytes. " +
+			"While a member runs 0.8.0 or earlier, the body has no warnings. A rollback sends it as a trailer",
 		"Orch-Log-Unreachable": "up to 32 nodes whose lines are missing, " +
 			"because they were known to be unreachable when the response began: n2, n5",
 		"Orch-Log-Faults": "sent as a trailer after text: up to 100 tasks whose lines are missing for any reason, " +

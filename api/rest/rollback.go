@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -116,7 +117,14 @@ func (s *Server) rollBack(w http.ResponseWriter, r *http.Request, call Rollback)
 	code := s.cfg.RollBack(ctx, call)
 	ended()
 	pulsing.Wait()
-	return out.end(api.ExecEnd{ExitCode: code}, nil)
+	err = out.end(api.ExecEnd{ExitCode: code}, nil)
+
+	// The rollback of a project holds the lock itself.
+	warnings := slices.DeleteFunc(inside.collected(), func(warning api.Warning) bool {
+		return call.Project != "" && !call.DryRun && warning.Code == api.WarnProjectLocked
+	})
+	addWarnings(w, http.TrailerPrefix+headerWarning, warnings)
+	return err
 }
 
 // pulse makes an empty write to w every rollbackPulse until ctx is done.

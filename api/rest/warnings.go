@@ -19,8 +19,13 @@ const headerWarning = "Orch-Request-Warning"
 // maxWarningBytes limits the size of these headers, since proxies reject a response with more than 4 KiB of headers.
 const maxWarningBytes = 2500
 
-// setWarnings sets the headers for a response's warnings. If they do not all fit, each code comes first with one warning.
+// setWarnings sets the headers for a response's warnings.
 func setWarnings(w http.ResponseWriter, warnings []api.Warning) {
+	addWarnings(w, headerWarning, warnings)
+}
+
+// addWarnings adds a header or trailer for each warning. If they do not all fit, each code comes first with one warning.
+func addWarnings(w http.ResponseWriter, key string, warnings []api.Warning) {
 	var firsts, repeats []api.Warning
 	seen := map[api.WarningCode]bool{}
 	for _, warning := range warnings {
@@ -42,7 +47,7 @@ func setWarnings(w http.ResponseWriter, warnings []api.Warning) {
 			value = encodeWarning(api.Warning{Code: warning.Code})
 		}
 		size += len(headerWarning) + len(value)
-		w.Header().Add(headerWarning, value)
+		w.Header().Add(key, value)
 	}
 }
 

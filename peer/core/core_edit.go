@@ -57,7 +57,7 @@ func (c *Core) DryRun(ch change.Change, search *policy.Search, now time.Time) (a
 	if next == nil {
 		next = old // the job is unchanged
 	} else {
-		risks = warnings.Of(old, next, func() *world.World { return w })
+		risks = warnings.Write{Old: old, Next: next, Sent: ch.Spec(), World: func() *world.World { return w }}.Warnings()
 	}
 
 	var scheduleStatus *api.Status
@@ -82,6 +82,7 @@ func (c *Core) DryRun(ch change.Change, search *policy.Search, now time.Time) (a
 	slots := slotsToPlace(w, preview, plan)
 	if search != nil {
 		slots = addSearchToPlan(w, preview, plan, slots, search)
+		job.Warnings = append(job.Warnings, warnings.OfSearch(plan.Data)...)
 	}
 	return job, newTrial(preview, plan.Slots, slots, search), nil
 }

@@ -51,6 +51,10 @@ func (f *taskFlow) launch(spec *runtime.Spec) {
 		return
 	}
 
+	if err := f.checkPreStart(); err != nil {
+		f.reportStartError(err)
+		return
+	}
 	if err := f.checkStart(); err != nil {
 		f.reportStartError(err)
 		return

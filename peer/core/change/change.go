@@ -50,6 +50,9 @@ func newChange(operation, name string, options api.WriteOptions, body any) Chang
 	return ch
 }
 
+// Spec returns the specification that was sent with the request, or nil.
+func (ch Change) Spec() *api.Job { return ch.spec }
+
 // Reads returns the topics on which the change depends, besides the job's own.
 func (ch Change) Reads() []gossip.Topic { return record.TopicsUsedBy(ch.spec) }
 

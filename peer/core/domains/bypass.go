@@ -43,9 +43,9 @@ func defaultPort(w *world.World, job *record.Job) int {
 }
 
 // guardedRoutes returns the routes that have access rules, keyed by job. Redirects are omitted.
-func guardedRoutes(w *world.World) map[string][]backendRoute {
+func guardedRoutes(w *world.World, sites []Site) map[string][]backendRoute {
 	all := map[string][]backendRoute{}
-	for _, s := range Sites(w) {
+	for _, s := range sites {
 		for _, r := range s.Routes {
 			if r.Domain.Guarded() && !r.Domain.Redirects() {
 				all[r.Job] = append(all[r.Job], backendRouteOf(w, s, r))

@@ -76,10 +76,13 @@ type Exposure struct {
 }
 
 // ExposureOf gathers the cluster-wide facts for [Exposure.Warnings].
-func ExposureOf(w *world.World) Exposure {
+func ExposureOf(w *world.World) Exposure { return ExposureAmong(w, Sites(w)) }
+
+// ExposureAmong is like [ExposureOf], but is complete only for the jobs that have no other sites than these.
+func ExposureAmong(w *world.World, sites []Site) Exposure {
 	return Exposure{
 		w:            w,
-		guarded:      guardedRoutes(w),
+		guarded:      guardedRoutes(w, sites),
 		publicNode:   firstMemberName(w, (*world.Node).HasPublicAddress),
 		outdatedNode: firstMemberName(w, IgnoresGuards),
 	}

@@ -10,14 +10,9 @@ import (
 
 // AuthJob returns the name of the job that handles forward-auth for a domain of the given project, or "" if there is none.
 func (x *Index) AuthJob(project string, d api.Domain) string {
-	name, otherProject := LoginName(d)
-
 	var specs []*api.Job
-	for _, job := range x.ServicesNamed(cmp.Or(otherProject, project), name) {
+	for _, job := range x.AuthCandidates(project, d) {
 		specs = append(specs, &job.Spec)
-	}
-	if job := x.Job(name); job != nil && !job.Removed {
-		specs = append(specs, &job.Spec) // the full name of a job is valid in all projects
 	}
 
 	if service := d.AuthJob(project, specs); service != nil {
@@ -26,19 +21,32 @@ func (x *Index) AuthJob(project string, d api.Domain) string {
 	return ""
 }
 
+// AuthCandidates lists the jobs among which [Index.AuthJob] chooses.
+func (x *Index) AuthCandidates(project string, d api.Domain) []*record.Job {
+	name, otherProject := LoginName(d)
+	jobs := x.ServicesNamed(cmp.Or(otherProject, project), name)
+	if job := x.Job(name); job != nil && !job.Removed {
+		jobs = append(jobs, job) // the full name of a job is valid in all projects
+	}
+	return jobs
+}
+
+// JobsWithLogin lists the jobs that have a domain whose forward-auth uses a name of the given service, sorted by name.
+func (x *Index) JobsWithLogin(login *record.Job) (jobs []*record.Job) {
+	for _, name := range ServiceNames(login) {
+		jobs = append(jobs, x.Find(byLoginName, name)...)
+	}
+	slices.SortFunc(jobs, record.CompareJobs)
+	return slices.Compact(jobs)
+}
+
 // AuthPorts returns the ports on which a login service receives forward-auth requests. It collects them from all served
 // domains that the service protects.
 func (x *Index) AuthPorts(login *record.Job) []int {
 	formerPorts := record.ParsePorts(login.Spec.Labels[api.LabelFormerAuthPorts])
 
-	var candidates []*record.Job
-	for _, name := range ServiceNames(login) {
-		candidates = append(candidates, x.Find(byLoginName, name)...)
-	}
-	slices.SortFunc(candidates, record.CompareJobs)
-
 	var ports []int
-	for _, job := range slices.Compact(candidates) {
+	for _, job := range x.JobsWithLogin(login) {
 		for _, domain := range job.Spec.Domains {
 			if domain.ForwardAuth == "" || !job.Serves(domain) {
 				continue

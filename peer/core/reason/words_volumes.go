@@ -121,5 +121,11 @@ const (
 	TooFewVotes   Code = "%d nodes agree that the primary is down, but %d are required to fail over volume %s"
 )
 
+// Why a step of pre_start cannot start beside its service, and what to do about it.
+const (
+	StepBlocked    Code = "this pre_start step would write to %s while job %s uses it"
+	TryStopForStep Code = "deploy again, or first run: orch stop %s"
+)
+
 // TryAwaitStep is the hint for a service that cannot start beside its step of pre_start.
 const TryAwaitStep = "to start after the step finishes, run: orch restart %s; to stop the step, run: orch stop %s"

@@ -19,11 +19,12 @@ import (
 // If a name is given, it returns only that volume's entries, or an error if the volume does not exist.
 func Volumes(w *world.World, name string) ([]api.VolumeCopy, error) {
 	out := []api.VolumeCopy{}
-	for _, volumeName := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
-		if name != "" && volumeName != name {
-			continue
-		}
+	names := []string{name}
+	if name == "" {
+		names = slices.Sorted(maps.Keys(w.Index.Volumes))
+	}
 
+	for _, volumeName := range names {
 		jobs := append([]string{}, w.Index.JobsMounting(volumeName)...)
 		for _, volume := range w.Index.Volumes[volumeName] {
 			out = append(out, toAPIVolume(w, volume, jobs))

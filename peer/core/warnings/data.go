@@ -1,24 +1,189 @@
 package warnings
 
 import (
+	"fmt"
 	"reflect"
+	"slices"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// dataEffects warns of the tasks that would miss their newest data.
-func (w Write) dataEffects() (warnings []api.Warning) {
-	keepsMounts := w.Old != nil && reflect.DeepEqual(w.Old.Spec.Volumes, w.Next.Spec.Volumes)
-	if w.Next.Removed || len(w.Next.Spec.Volumes) == 0 || keepsMounts {
+// effectCodes has the effects on data that a user may not intend.
+var effectCodes = map[api.DataEffect]api.WarningCode{
+	api.DataLeft:    api.WarnDataLeft,
+	api.DataOther:   api.WarnOtherData,
+	api.DataBarred:  api.WarnDataBarred,
+	api.CopiesEnded: api.WarnCopiesDeleted,
+}
+
+// searchCodes is like effectCodes for the results of a search for existing volumes.
+var searchCodes = map[api.DataEffect]api.WarningCode{
+	api.DataUndecided:  api.WarnDataUncertain,
+	api.DataDenied:     api.WarnDataUncertain,
+	api.DataExcluded:   api.WarnDataUncertain,
+	api.DataUnsearched: api.WarnDataUncertain,
+	api.DataMissing:    api.WarnDataUncertain,
+}
+
+// LeavesDataAlone reports whether two specifications agree in everything that decides which data and copies a task has.
+func LeavesDataAlone(old, next api.Job) bool {
+	old, next = old.Spec(), next.Spec()
+	sameMounts := reflect.DeepEqual(next.Volumes, old.Volumes) && slices.Equal(next.Scratch, old.Scratch) &&
+		slices.Equal(next.Tmpfs, old.Tmpfs)
+	return sameMounts && next.Type == old.Type && next.Copies == old.Copies
+}
+
+// dataEffects warns of data that the tasks leave behind or miss, and of deleted copies.
+func (w Write) dataEffects() []api.Warning {
+	isNewAndStateless := w.Old == nil && len(w.Next.Spec.Volumes) == 0
+	if w.Next.Removed || isNewAndStateless || LeavesDataAlone(*w.oldSpec(), w.Next.Spec) {
 		return nil
 	}
+	return ofEffects(volumes.Preview(w.World(), w.Next), effectCodes)
+}
 
-	codes := map[api.DataEffect]api.WarningCode{api.DataOther: api.WarnOtherData, api.DataBarred: api.WarnDataBarred}
-	for _, data := range volumes.Preview(w.World(), w.Next) {
+// OfSearch returns the warnings for the search results in the plan of a dry run. A write does not wait for that search.
+func OfSearch(effects []api.PlanData) []api.Warning { return limited(ofEffects(effects, searchCodes)) }
+
+func ofEffects(effects []api.PlanData, codes map[api.DataEffect]api.WarningCode) (warnings []api.Warning) {
+	for _, data := range effects {
 		if code := codes[data.Effect]; code != "" {
 			warnings = append(warnings, api.Warning{Code: code, Subject: data.Source, Detail: data.Detail, Hint: data.Hint})
 		}
 	}
 	return warnings
+}
+
+// leftAnonymous warns of the anonymous volumes of a removed service, which no other service inherits.
+func (w Write) leftAnonymous() (warnings []api.Warning) {
+	if !w.Next.Removed || w.Old.Lifecycle().Batch {
+		return nil
+	}
+
+	view := w.World()
+	for slot := range w.Old.Replicas() {
+		key := w.Old.Slot(slot)
+		set := view.MountedAnonymous(w.Old, key)
+		if set == nil {
+			continue
+		}
+
+		for _, volume := range set.Volumes {
+			if volume.Name == "" {
+				continue // it has not been created yet
+			}
+			detail := reason.New(reason.PlanAnonymousLeft, key, volume.Path, volume.Name, view.NameOf(set.Node))
+			hint := reason.New(reason.PlanAnonymousHint, volume.Name, volume.Path)
+			warnings = append(warnings, one(api.WarnDataLeft, volume.Name, detail.String(), hint.String())...)
+		}
+	}
+	return warnings
+}
+
+// setsMounts reports whether the write creates a job with mounts, or changes them.
+func (w Write) setsMounts() bool {
+	return !w.Next.Removed && len(w.Next.Spec.Volumes) > 0 && !reflect.DeepEqual(w.oldSpec().Volumes, w.Next.Spec.Volumes)
+}
+
+// mountedVolumes lists the primaries and copies of the named volumes of the job's first task.
+func (w Write) mountedVolumes() (entries []api.VolumeCopy) {
+	for _, mount := range w.Next.Spec.NamedVolumes(0) {
+		found, _ := status.Volumes(w.World(), mount.Source) // a new volume has no entries
+		entries = append(entries, found...)
+	}
+	return entries
+}
+
+func (w Write) splitVolumes() []api.Warning {
+	if !w.setsMounts() {
+		return nil
+	}
+	return SplitVolumes(w.Next.Spec, w.mountedVolumes())
+}
+
+// SplitVolumes warns if the job's first task cannot start, because its volumes are on different machines.
+func SplitVolumes(job api.Job, entries []api.VolumeCopy) []api.Warning {
+	needed := job.BindingVolumes(0)
+	primaries := slices.DeleteFunc(slices.Clone(entries), func(v api.VolumeCopy) bool {
+		return !v.Used || v.Shared || !slices.Contains(needed, v.Name)
+	})
+	apart := slices.IndexFunc(primaries, func(v api.VolumeCopy) bool { return v.Engine != primaries[0].Engine })
+	if apart < 0 {
+		return nil
+	}
+
+	a, b := primaries[0], primaries[apart]
+	detail := fmt.Sprintf("job %s cannot start, because volume %s is on node %s and volume %s is on node %s",
+		job.Name, a.Name, a.NodeName, b.Name, b.NodeName)
+	return one(api.WarnDataSplit, job.Name, detail, fmt.Sprintf("to move them to one node, run: orch move %s.0 NODE", job.Name))
+}
+
+func (w Write) foreignVolumes() (warnings []api.Warning) {
+	if !w.setsMounts() {
+		return nil
+	}
+
+	for _, volume := range w.mountedVolumes() {
+		if IsNameClash(w.Next.Spec.Project(), w.Next.Spec, volume) {
+			detail := fmt.Sprintf("job %s uses the volume %s of project %s", w.Next.Spec.Name, volume.Name, volume.Project)
+			warnings = append(warnings, one(api.WarnForeignVolume, volume.Name, detail, "to give it a separate volume, choose another name")...)
+		}
+	}
+	return warnings
+}
+
+// IsNameClash reports whether a job starts to use a volume that is named after its project, but belongs to another one. The volume
+// db_data of shop has the same name as the volume data of shop_db.
+func IsNameClash(project string, job api.Job, volume api.VolumeCopy) bool {
+	isOfOther := volume.Used && volume.Project != "" && volume.Project != project
+	isNamedAfterBoth := strings.HasPrefix(volume.Name, project+"_") && strings.HasPrefix(volume.Name, volume.Project+"_")
+	return isOfOther && isNamedAfterBoth && job.DeclaresVolume(volume.Name) && !slices.Contains(volume.Jobs, job.Name)
+}
+
+func (w Write) networkVolume() []api.Warning {
+	next := w.Next.Spec
+	isNewRisk := w.setsMounts() || !MayRunTwice(*w.oldSpec())
+	if w.Next.Removed || !MayRunTwice(next) || !isNewRisk {
+		return nil
+	}
+	return NetworkVolume(next, w.mountedVolumes())
+}
+
+// MayRunTwice reports whether the job is a service whose only task writes to a volume, and is replaced while its node is unreachable.
+func MayRunTwice(job api.Job) bool {
+	return job.Type == api.ServiceJob && job.Replicas == 1 && !job.Frozen() && len(job.WrittenVolumes()) > 0
+}
+
+// NetworkVolume warns if a job for which [MayRunTwice] is true writes to a network volume, such as NFS.
+func NetworkVolume(job api.Job, entries []api.VolumeCopy) []api.Warning {
+	for _, mount := range job.WrittenVolumes() {
+		shared := slices.ContainsFunc(entries, func(v api.VolumeCopy) bool { return v.Name == mount.For(0).Source && v.Shared })
+		if mount.Anywhere() || shared && !job.StaysOnNode(mount.Source) {
+			detail := fmt.Sprintf("job %s writes to the network volume %s. If a task's node becomes unreachable, "+
+				"the task and its replacement may write to the same files", job.Name, mount.Source)
+			return one(api.WarnNetworkVolume, mount.Source, detail, "to prevent this (required for databases), set on_partition to freeze")
+		}
+	}
+	return nil
+}
+
+// blockedStep warns of a pre_start step that its node will refuse to start.
+func (w Write) blockedStep() []api.Warning {
+	if !w.Next.ShouldRun() || !world.IsPreStartStep(&w.Next.Spec) {
+		return nil
+	}
+
+	data := policy.DataBlockingStep(w.World(), &w.Next.Spec)
+	if data == "" {
+		return nil
+	}
+	service := w.Next.Spec.Labels[api.LabelPreStartOf]
+	return one(api.WarnStepBlocked, data, reason.New(reason.StepBlocked, data, service).String(),
+		reason.New(reason.TryStopForStep, service).String())
 }

@@ -1,5 +1,6 @@
 // Package warnings finds the risks to data and access in a write that the cluster accepts. The node returns them with the
-// response, so that every client of the API learns what the commands check.
+// response, so that every client of the API learns what the commands check. The commands call the exported functions, since
+// they refuse before they write, and the node may be older.
 //
 // A check warns of what the write causes, not of what was so before. It returns early if the write cannot cause its risk,
 // since it runs for every write. Its texts may name other projects' jobs, which every token can list, but must not quote their
@@ -7,6 +8,8 @@
 package warnings
 
 import (
+	"slices"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -19,6 +22,7 @@ const maxPerCode = 10
 type Write struct {
 	Old  *record.Job // nil if the job is new or was removed
 	Next *record.Job // a tombstone if the write removes the job
+	Sent *api.Job    // the specification in the request, or nil
 
 	// World returns the cluster before the write. The first call may build a snapshot.
 	World func() *world.World
@@ -26,25 +30,70 @@ type Write struct {
 
 // checks has the checks of a write, in the order of their warnings.
 var checks = []func(Write) []api.Warning{
+	Write.otherProject,
+	Write.otherOrigin,
+	Write.lockedProject,
+	Write.lostGuards,
+	Write.domainAccess,
+	Write.lostLogins,
+	Write.takenNames,
+	Write.egress,
+	Write.openCluster,
+	Write.missingSecrets,
+	Write.skippedCanaries,
+	Write.repeatedWork,
+	Write.blockedStep,
+	Write.leftAnonymous,
+	Write.splitVolumes,
+	Write.foreignVolumes,
+	Write.networkVolume,
 	Write.dataEffects,
 }
 
-// Of returns the warnings for a write. Old may be nil or removed.
-func Of(old, next *record.Job, view func() *world.World) []api.Warning {
-	write := Write{Old: old, Next: next, World: view}
-	if old != nil && old.Removed {
-		write.Old = nil
+// Warnings runs all checks. Unlike the checks, it accepts a tombstone in w.Old.
+func (w Write) Warnings() []api.Warning {
+	if w.Old != nil && w.Old.Removed {
+		w.Old = nil
 	}
 
 	var all []api.Warning
-	count := map[api.WarningCode]int{}
 	for _, check := range checks {
-		for _, warning := range check(write) {
-			count[warning.Code]++
-			if count[warning.Code] <= maxPerCode {
-				all = append(all, warning)
-			}
-		}
+		all = append(all, limited(check(w))...)
 	}
 	return all
+}
+
+// limited returns the first distinct warnings of each code.
+func limited(all []api.Warning) (kept []api.Warning) {
+	count := map[api.WarningCode]int{}
+	for _, warning := range all {
+		if count[warning.Code] < maxPerCode && !slices.Contains(kept, warning) {
+			count[warning.Code]++
+			kept = append(kept, warning)
+		}
+	}
+	return kept
+}
+
+// oldSpec returns the specification that the write replaces, which is empty for a new job.
+func (w Write) oldSpec() *api.Job {
+	if w.Old == nil {
+		return &api.Job{}
+	}
+	return &w.Old.Spec
+}
+
+// starts reports whether the write makes a job run that was missing, stopped or scaled to zero.
+func (w Write) starts() bool { return w.Next.ShouldRun() && (w.Old == nil || !w.Old.ShouldRun()) }
+
+// after returns the cluster with the job's next version. Only its index of jobs differs from that of w.World.
+func (w Write) after() *world.World {
+	after := *w.World()
+	after.Index = after.Index.Preview(w.Next)
+	return &after
+}
+
+// one returns a single warning.
+func one(code api.WarningCode, subject, detail, hint string) []api.Warning {
+	return []api.Warning{{Code: code, Subject: subject, Detail: detail, Hint: hint}}
 }

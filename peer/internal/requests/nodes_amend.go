@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/warnings"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 )
 
@@ -28,6 +29,7 @@ func (rq *Requests) DrainNode(ctx context.Context, id string, d api.Draining) (a
 		rpc.DrainRequest{Drain: true, Draining: d, By: api.CallerOf(ctx).Name}); err == nil {
 		n.Status = api.NodeDraining
 		n.OnlyRelayFor = rq.parts.Monitor.OnlyRelayOf(n.ID)
+		n.Warnings = warnings.OfDrain(rq.state.View(), n.ID)
 	}
 	return n, err
 }

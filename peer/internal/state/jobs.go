@@ -52,7 +52,7 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 		}
 		var risks []api.Warning
 		if !ch.IsAutomatic {
-			risks = warnings.Of(old, next, sync.OnceValue(s.View))
+			risks = warnings.Write{Old: old, Next: next, Sent: ch.Spec(), World: sync.OnceValue(s.View)}.Warnings()
 		}
 		wanted := s.Disks()
 		ack, stale, err := s.store(ctx, write.lock, wanted, anyDisk, recs)

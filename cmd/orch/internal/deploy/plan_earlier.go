@@ -14,6 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 )
 
 // awaitLeftoverJobs waits for migrations and pre_start steps that earlier deploys left running, each for up to the timeout.
@@ -171,14 +173,14 @@ func CheckStepMayRun(ctx context.Context, c console.Client, step api.Job) error 
 		return nil
 	}
 
-	data, err := sharedWritableData(ctx, c, step, service)
+	data, err := sharedWritableData(ctx, c, policy.LeftoverStep(step), service)
 	if err != nil || data == "" {
 		return err
 	}
 	return &exit.Fault{
 		Code: exit.Refused,
-		Err:  fmt.Errorf("this pre_start step would write to %s while job %s uses it", data, name),
-		Hint: "deploy again, or first run: orch stop " + name,
+		Err:  reason.New(reason.StepBlocked, data, name).Err(),
+		Hint: reason.New(reason.TryStopForStep, name).String(),
 	}
 }
 

@@ -9,26 +9,19 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
+	"github.com/exitae337/orchestergo/peer/core/warnings"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 )
 
-// warnOfNameClashes warns if a volume that is named after this project belongs to another one. The
-// volume db_data of shop has the same name as the volume data of shop_db.
+// warnOfNameClashes warns if a volume that is named after this project belongs to another one.
 func (pc *placer) warnOfNameClashes(records []api.VolumeCopy) {
-	project := pc.plan.Project
 	for _, volume := range records {
-		isOfOther := volume.Used && volume.Project != "" && volume.Project != project
-		if !isOfOther || !strings.HasPrefix(volume.Name, project+"_") || !strings.HasPrefix(volume.Name, volume.Project+"_") {
-			continue
-		}
-
 		for _, s := range pc.plan.Services {
-			if s.Job.DeclaresVolume(volume.Name) && !slices.Contains(volume.Jobs, s.Job.Name) {
+			if warnings.IsNameClash(pc.plan.Project, s.Job, volume) {
 				pc.report.Warnf("%s uses the volume %s of project %s; to give it a separate volume, rename the volume in the Compose file",
 					s.Name, volume.Name, volume.Project)
 			}

@@ -6,16 +6,15 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
+	"github.com/exitae337/orchestergo/peer/core/domains"
 )
 
 // labelFormerAuthPorts updates the label [api.LabelFormerAuthPorts] of each service. The label lists the ports to which
 // domains once sent authentication requests (forward-auth), but no longer do. Ports from the old label are kept, so that the
 // service does not appear changed in the next deploy.
 func (pl *planner) labelFormerAuthPorts() {
-	usesBefore := jobspec.LoginUses(pl.plan.storedJobs())
-	usesAfter := jobspec.LoginUses(pl.plan.jobsAfter())
+	usesBefore := domains.LoginUses(pl.plan.storedJobs())
+	usesAfter := domains.LoginUses(pl.plan.jobsAfter())
 
 	for i := range pl.plan.Services {
 		job := &pl.plan.Services[i].Job
@@ -31,7 +30,7 @@ func (pl *planner) labelFormerAuthPorts() {
 }
 
 // authPorts returns the ports on which domains contact the named login service.
-func authPorts(uses []jobspec.LoginUse, login string) (ports []string) {
+func authPorts(uses []domains.LoginUse, login string) (ports []string) {
 	for _, use := range uses {
 		if use.Login == login {
 			ports = append(ports, strconv.Itoa(use.Port))
@@ -51,25 +50,14 @@ func (pl *planner) warnOfAccess() {
 
 	before := slices.Concat(pl.plan.storedJobs(), pl.plan.otherJobs)
 	after := slices.Concat(projectJobs, pl.plan.otherJobs)
-	for _, lost := range jobview.LostGuards(before, after) {
-		pl.report.Warnf("with this deploy, %s is no longer protected by %s", lost.Path, lost.Guards)
+	for _, lost := range domains.LostGuards(before, after) {
+		pl.report.Warnf("with this deploy, %s", lost)
 	}
-	pl.warnOfMissingLogins(jobspec.LoginUses(after))
-}
 
-// warnOfMissingLogins warns about each planned domain whose forward-auth option matches no login service.
-func (pl *planner) warnOfMissingLogins(uses []jobspec.LoginUse) {
+	uses := domains.LoginUses(after)
 	for _, job := range pl.plan.Jobs() {
-		for _, domain := range job.Domains {
-			if domain.ForwardAuth != "" && !hasLogin(uses, job.Name, domain) {
-				pl.report.Warnf("%s will reject all requests: no service matches forward-auth=%s",
-					domain.Name+domain.Path, domain.ForwardAuth)
-			}
+		for _, warning := range domains.MissingLogins(job, uses) {
+			pl.report.Warnf("%s", warning.Detail)
 		}
 	}
-}
-
-// hasLogin reports whether a login service was found for the domain of the named job.
-func hasLogin(uses []jobspec.LoginUse, job string, domain api.Domain) bool {
-	return slices.ContainsFunc(uses, func(use jobspec.LoginUse) bool { return use.Job == job && use.Domain == domain })
 }

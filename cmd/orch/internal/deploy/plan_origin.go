@@ -14,6 +14,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/peer/core/warnings"
 )
 
 // checkOrigin prevents a deploy from overwriting an unrelated project with the same name, unless --take-over is set.
@@ -63,26 +64,19 @@ func CheckOrigin(p *compose.Project, jobs []api.Job) error {
 // originFor returns the origin label for the project's jobs, given the jobs already stored under the project's name. It fails if the stored
 // jobs come from a different origin and nothing indicates that they belong to the same project.
 func originFor(project *compose.Project, jobs []api.Job) (string, error) {
-	var known []string
-	for _, job := range jobs {
-		if label := job.Labels[api.LabelOrigin]; label != "" {
-			known = append(known, label)
-		}
-	}
-
 	origin := originOf(project.WorkingDir)
-	if len(known) == 0 || slices.Contains(known, origin) {
+	other := warnings.OtherOrigin(origin, jobs)
+	if other == "" {
 		return origin, nil
 	}
 
 	// An explicit project name or a matching directory shows that this is the same project.
 	inSameDirectory := func(job api.Job) bool { return hasSameDirectory(project, job) }
 	if project.Named || slices.ContainsFunc(jobs, inSameDirectory) {
-		return known[0], nil // keep the label, so that deploying from several places changes no job
+		return other, nil // keep the label, so that deploying from several places changes no job
 	}
 
-	return "", api.Errorf(api.JobExists, "project %s already exists: it was deployed from %s, not from %s",
-		project.Name, known[0], origin).
+	return "", api.Errorf(api.JobExists, "%s", warnings.DeployedElsewhere(project.Name, other, origin)).
 		WithHint("choose another name with -p NAME or name: NAME in the Compose file; if the same project has moved, use --take-over")
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 )
 
 // The pre_start steps are checked, placed and prepared like ordinary services of the plan. Each service then runs its steps before its job
@@ -274,14 +275,7 @@ func sharedWritableData(ctx context.Context, c api.Service, step, service api.Jo
 	if err != nil {
 		return "", fmt.Errorf("cannot determine which volumes %s has: %w", service.Name, err)
 	}
-
-	for _, storage := range task.Storage {
-		isWritableImageVolume := storage.Declared && !storage.ReadOnly
-		if isWritableImageVolume && step.Keeps(storage) { // the step would reuse this volume
-			return storage.Path, nil
-		}
-	}
-	return "", nil
+	return policy.StepWrites(step, service, task.Storage), nil
 }
 
 // sharedWithOutdatedTasks is [sharedWritableData] for the tasks that an unfinished update has left

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/peer/core/warnings"
 )
 
 // warn tells the user about effects of the validated plan that may be surprising.
@@ -248,7 +249,7 @@ func hasPlatformFor(node api.Node, job api.Job) bool {
 // reportIsolation warns if the Compose files declare networks but the cluster does not enforce network isolation. If
 // isolation is enforced, it reports the existing networks that become internal. It never fails.
 func (pl *planner) reportIsolation(ctx context.Context, c console.Client) error {
-	if !slices.ContainsFunc(pl.plan.Services, declaresNetworks) {
+	if !slices.ContainsFunc(pl.plan.Jobs(), warnings.DeclaresNetworks) {
 		return nil
 	}
 
@@ -263,14 +264,10 @@ func (pl *planner) reportIsolation(ctx context.Context, c console.Client) error 
 	// A node without support for networks does not enforce them. After any other error, the answer is unknown.
 	isOpen := err == nil || api.CodeOf(err) == api.NotSupported
 	if isOpen {
-		pl.report.Warnf("the networks of %s are not enforced: the cluster is open, "+
-			"so every container can reach every service and the internet; to enforce them, run: orch network isolate", pl.plan.Project)
+		warning := warnings.NotIsolated(pl.plan.Project)
+		pl.report.Warnf("%s; %s", warning.Detail, warning.Hint)
 	}
 	return nil
-}
-
-func declaresNetworks(s compose.Service) bool {
-	return s.Job.Labels[api.LabelNetworks] != "" || len(s.Job.InternalNetworks()) > 0
 }
 
 // reportInternalNetworks tells the user which existing networks become internal with this deploy.

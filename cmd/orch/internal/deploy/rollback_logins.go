@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/peer/core/domains"
 )
 
 // keepAuthServices prevents a rollback from stopping a service that authenticates the requests of a domain (forward-auth).
@@ -12,7 +12,7 @@ import (
 func (rp *rollbackPlanner) keepAuthServices(history releaseHistory) {
 	allJobs := slices.Concat(rp.plan.jobsAfter(), rp.plan.otherJobs)
 	activeJobs := slices.DeleteFunc(allJobs, isStopped)
-	uses := jobspec.LoginUses(activeJobs)
+	uses := domains.LoginUses(activeJobs)
 
 	// A job that is kept may have domains that need another such service, so repeat until nothing changes.
 	for {
@@ -25,13 +25,13 @@ func (rp *rollbackPlanner) keepAuthServices(history releaseHistory) {
 }
 
 // firstBrokenLogin returns the first use of a login service that is about to stop by a job that keeps running.
-func firstBrokenLogin(uses []jobspec.LoginUse, stopping []string) (jobspec.LoginUse, bool) {
+func firstBrokenLogin(uses []domains.LoginUse, stopping []string) (domains.LoginUse, bool) {
 	for _, use := range uses {
 		if slices.Contains(stopping, use.Login) && !slices.Contains(stopping, use.Job) {
 			return use, true
 		}
 	}
-	return jobspec.LoginUse{}, false
+	return domains.LoginUse{}, false
 }
 
 // keepRunning exempts a job and its dependencies from being stopped by the rollback. The domain needs the job for

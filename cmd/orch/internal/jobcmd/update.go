@@ -24,6 +24,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+	"github.com/exitae337/orchestergo/peer/core/warnings"
 )
 
 type updateCommand struct {
@@ -227,18 +228,8 @@ func (u *updateCommand) put(ctx context.Context, c console.Client, name string) 
 
 // warnOfStartingOver says so if replacing old by job repeats tasks of a batch job that have begun.
 func warnOfStartingOver(env *console.Env, old, job api.Job) {
-	s := old.Status
-	if old.Type != api.BatchJob || old.Schedule != "" || job.Schedule != "" || s == nil {
-		return
-	}
-	if len(old.Differs(job)) == 0 || old.ChangesOnlyScheduling(job) {
-		return
-	}
-
-	if begun := s.Running + s.Complete; begun > 0 {
-		env.Report().Warnf("this update restarts batch job %s from the beginning, repeating %s (%d complete, %d running). "+
-			"Only --priority, --max-attempts and --apart can be changed without a restart",
-			old.Name, output.Count(begun, "task"), s.Complete, s.Running)
+	if detail := warnings.StartsOver(old, job); detail != "" {
+		env.Report().Warnf("%s. Only --priority, --max-attempts and --apart can be changed without a restart", detail)
 	}
 }
 
@@ -275,13 +266,14 @@ func (u *updateCommand) checkCanaries(job api.Job) error {
 	if job.Type == api.GlobalJob && job.Status != nil {
 		tasks = job.Status.Wanted
 	}
+	why := warnings.WhyAllCanaries(u.canary, tasks)
 	switch {
 	case u.canary <= 0:
 	case job.Type == api.BatchJob, !jobops.MayRun(job):
 		return exit.Usagef("--canary requires a running service")
-	case u.canary >= tasks:
+	case why != "":
 		return &exit.UsageError{
-			Text: fmt.Sprintf("--canary %d would replace every task: the job has only %s", u.canary, output.Count(tasks, "task")),
+			Text: fmt.Sprintf("--canary %d %s", u.canary, why),
 			Hint: "use fewer canaries or more --replicas, or --canary 0 to replace all tasks",
 		}
 	}
@@ -291,7 +283,7 @@ func (u *updateCommand) checkCanaries(job api.Job) error {
 // noteNoCanaries says so if --canary has had no effect on the job, as it was stored.
 func (u *updateCommand) noteNoCanaries(job api.Job) {
 	if u.canary > 0 && job.Update.Canary == 0 {
-		u.env.Report().Notef("Updating job %s without canaries: it has no working tasks of an earlier version", job.Name)
+		u.env.Report().Notef("Updating job %s without canaries: %s", job.Name, warnings.WhyNoCanaries)
 	}
 }
 

@@ -2,15 +2,12 @@ package jobview
 
 import (
 	"context"
-	"fmt"
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/peer/core/warnings"
 )
 
 // egressTimeout is short, since a write waits for the request.
@@ -30,24 +27,8 @@ func WatchEgress(ctx context.Context, report output.Reporter, c console.Client) 
 		if !before.Isolated {
 			return
 		}
-		for _, line := range egressChanges(before, read()) {
-			report.Warnf("%s", line)
+		for _, warning := range warnings.EgressChanges(before.Jobs, read().Jobs) {
+			report.Warnf("%s", warning.Detail)
 		}
 	}
-}
-
-// egressChanges returns a sentence for each job that has networks in both lists, and is internal in only one.
-func egressChanges(before, after api.NetworkList) (lines []string) {
-	for _, job := range slices.Sorted(maps.Keys(after.Jobs)) {
-		was, now := before.Jobs[job], after.Jobs[job]
-		networks := strings.Join(now.Networks, ", ")
-		switch {
-		case len(was.Networks) == 0, len(now.Networks) == 0, was.Internal == now.Internal:
-		case now.Internal:
-			lines = append(lines, fmt.Sprintf("job %s can no longer reach the LAN or the internet: all its networks (%s) are now internal", job, networks))
-		default:
-			lines = append(lines, job+" can now reach the LAN and the internet: it is no longer limited to internal networks")
-		}
-	}
-	return lines
 }

@@ -1,17 +1,13 @@
 package jobview
 
 import (
-	"cmp"
 	"context"
-	"maps"
 	"slices"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/peer/core/domains"
 )
 
 // warnOfOpenDomains says on stderr how clients may get to domains of the jobs that are not meant for them. If the request fails, it
@@ -45,82 +41,9 @@ func warnOfLostGuards(ctx context.Context, report output.Reporter, c console.Cli
 	defer cancel()
 	now, _ := c.Jobs(ctx) // an error must not fail a write that has succeeded
 
-	for _, lost := range LostGuards(slices.Concat(now, before), now) {
-		report.Warnf("%s is no longer protected by %s", lost.Path, lost.Guards)
+	for _, lost := range domains.LostGuards(slices.Concat(now, before), now) {
+		report.Warnf("%s", lost)
 	}
-}
-
-// A LostGuard is a path that is served without some guards that it had.
-type LostGuard struct{ Path, Guards string }
-
-// LostGuards compares two states of the cluster's jobs. If a state has a name twice, the later job counts.
-func LostGuards(before, after []api.Job) (all []LostGuard) {
-	old, next := accessOf(before), accessOf(after)
-	for _, d := range slices.Concat(old.domains, old.closed, next.domains) {
-		now, isServed := next.at(d)
-		was, _ := old.at(d)
-		lost := lostGuards(was, now)
-		if old.isClosed(d) && !now.Guarded() {
-			lost = []string{"another service of its project"}
-		}
-		if isServed && len(lost) > 0 {
-			all = append(all, LostGuard{Path: d.Name + d.Path, Guards: strings.Join(lost, " and ")})
-		}
-	}
-
-	slices.SortFunc(all, func(a, b LostGuard) int { return cmp.Compare(a.Path, b.Path) })
-	return slices.Compact(all)
-}
-
-// access has the domains of a cluster with the guards that they inherit, and the paths that are closed unless a domain has them.
-type access struct{ domains, closed []api.Domain }
-
-func accessOf(jobs []api.Job) (a access) {
-	written := map[string][]api.Domain{}
-	closed := map[string][]api.Domain{}
-	for _, j := range jobs {
-		written[j.Name] = j.Domains
-		closed[j.Name] = j.GuardedPaths()
-	}
-	maps.DeleteFunc(written, func(_ string, domains []api.Domain) bool { return len(domains) == 0 })
-
-	for _, job := range slices.Sorted(maps.Keys(written)) {
-		a.closed = append(a.closed, closed[job]...)
-		for _, d := range written[job] {
-			if d.Allow != api.AllowAll {
-				d = compose.WithInheritedGuards(d, job, written)
-			}
-			a.domains = append(a.domains, d)
-		}
-	}
-	return a
-}
-
-// at returns the domain that gets the requests for the name and path of d, if any does.
-func (a access) at(d api.Domain) (api.Domain, bool) {
-	match, ok := api.MatchDomain(a.domains, d.Name, d.Path)
-	return match, ok && !a.isClosed(d)
-}
-
-func (a access) isClosed(d api.Domain) bool {
-	route, _ := api.MatchDomain(a.domains, d.Name, d.Path)
-	closed, ok := api.MatchDomain(a.closed, d.Name, d.Path)
-	return ok && len(closed.Path) > len(route.Path)
-}
-
-// lostGuards returns the options of the kinds of guard that was has and now lacks.
-func lostGuards(was, now api.Domain) (options []string) {
-	limits := func(d api.Domain) bool { return api.Domain{Allow: d.Allow}.Guarded() }
-	if limits(was) && !limits(now) {
-		options = append(options, "allow="+strings.Join(was.Allow.Items(), ",allow="))
-	}
-	if was.Auth != "" && now.Auth == "" {
-		options = append(options, "auth="+was.Auth)
-	}
-	if was.ForwardAuth != "" && now.ForwardAuth == "" {
-		options = append(options, "forward-auth="+was.ForwardAuth)
-	}
-	return options
 }
 
 func domainNames(jobs []api.Job) (names []string) {
@@ -142,22 +65,13 @@ func warnOfLostLogins(ctx context.Context, report output.Reporter, c console.Cli
 		return
 	}
 
-	active := map[string]bool{}
-	all = slices.DeleteFunc(slices.Clone(all), func(j api.Job) bool {
-		hasNoTasks := j.Type == api.ServiceJob && j.Replicas == 0 && !j.OnlyRoutes()
-		return hasNoTasks || j.Status != nil && j.Status.State == api.JobStopped
+	active := slices.DeleteFunc(slices.Clone(all), func(j api.Job) bool {
+		return domains.HasNoTasks(j) || j.Status != nil && j.Status.State == api.JobStopped
 	})
-	for _, j := range all {
-		active[j.Name] = true
-	}
-	served := jobspec.LoginUses(all) // another job may have taken over the name of the service
-	ended := slices.DeleteFunc(slices.Clone(before), func(j api.Job) bool { return active[j.Name] })
-
-	for _, use := range jobspec.LoginUses(slices.Concat(all, ended)) {
-		isServed := slices.ContainsFunc(served, func(o jobspec.LoginUse) bool { return o.Job == use.Job && o.Domain == use.Domain })
-		if active[use.Job] && !isServed {
-			report.Warnf("domain %s now rejects all requests, because its login service %s is not running",
-				use.Domain.Name+use.Domain.Path, use.Login)
-		}
+	ended := slices.DeleteFunc(slices.Clone(before), func(j api.Job) bool {
+		return slices.ContainsFunc(active, func(other api.Job) bool { return other.Name == j.Name })
+	})
+	for _, use := range domains.LostLogins(slices.Concat(active, ended), active) {
+		report.Warnf("%s", use.DescribeLoss())
 	}
 }

@@ -7,14 +7,12 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/peer/core/rights"
+	"github.com/exitae337/orchestergo/peer/core/warnings"
 )
 
 // takenNames warns if a job takes a DNS name from a job of another project. Nodes refuse that to a deploy token.
 func (w Write) takenNames(ctx context.Context, c console.Client) {
-	hasNames := func(job api.Job) bool {
-		return job.Labels[api.LabelNetworks] != "" || len(job.Aliases) > 0 || job.Hostname != ""
-	}
-	if !slices.ContainsFunc(slices.Concat(w.Jobs, w.Before), hasNames) {
+	if !slices.ContainsFunc(slices.Concat(w.Jobs, w.Before), warnings.ChoosesNames) {
 		return
 	}
 
@@ -34,17 +32,17 @@ func (w Write) takenNames(ctx context.Context, c console.Client) {
 	}
 
 	for _, job := range w.Jobs {
+		if !runs(job) {
+			continue
+		}
+
 		var current *api.Job
 		if old, existed := w.before(job.Name); existed && runs(old) {
 			current = &old
 		}
 
-		warned := map[string]bool{}
-		for contest := range cluster.Contests(current, &job) {
-			if contest.Displaces && runs(job) && !warned[contest.Name] {
-				warned[contest.Name] = true
-				w.Report.Warnf("%s", contest.Describe(&job))
-			}
+		for _, warning := range warnings.TakenNames(&cluster, current, &job) {
+			w.Report.Warnf("%s", warning.Detail)
 		}
 	}
 }

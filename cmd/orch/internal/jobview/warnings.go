@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/legacy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/peer/core/warnings"
 )
 
 // warnOfDayFields warns on stderr if a schedule selects other days in orch than in a crontab. If both the day of the month and the
@@ -33,9 +34,7 @@ func warnOfDayFields(report output.Reporter, schedule string) {
 // unreachable, another node starts the task, and both may write to the same files. Advice tells how to prevent that, and has one %s
 // for the job's name.
 func warnOfTwoWriters(ctx context.Context, report output.Reporter, c console.Client, advice string, jobs ...api.Job) {
-	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j api.Job) bool {
-		return j.Type != api.ServiceJob || j.Replicas != 1 || j.Frozen() || len(j.WrittenVolumes()) == 0
-	})
+	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j api.Job) bool { return !warnings.MayRunTwice(j) })
 	if len(jobs) == 0 {
 		return
 	}
@@ -43,14 +42,8 @@ func warnOfTwoWriters(ctx context.Context, report output.Reporter, c console.Cli
 	defer cancel()
 	known, _ := c.Volumes(ctx) // on an error, only the jobs' own mounts show which volumes are on the network
 	for _, job := range jobs {
-		for _, v := range job.WrittenVolumes() {
-			shared := slices.ContainsFunc(known, func(k api.VolumeCopy) bool { return k.Name == v.For(0).Source && k.Shared })
-			if v.Anywhere() || shared && !job.StaysOnNode(v.Source) {
-				report.Warnf("job %s writes to the network volume %s. If a task's node becomes unreachable, "+
-					"the task and its replacement may write to the same files. To prevent this (required for databases): %s",
-					job.Name, v.Source, fmt.Sprintf(advice, job.Name))
-				break
-			}
+		for _, warning := range warnings.NetworkVolume(job, known) {
+			report.Warnf("%s. To prevent this (required for databases): %s", warning.Detail, fmt.Sprintf(advice, job.Name))
 		}
 	}
 }
@@ -58,23 +51,16 @@ func warnOfTwoWriters(ctx context.Context, report output.Reporter, c console.Cli
 // warnOfSplitVolumes warns on stderr if the first task of job cannot start, since its volumes are on different machines. If the request
 // for the volumes fails, it prints nothing.
 func warnOfSplitVolumes(ctx context.Context, report output.Reporter, c console.Client, job api.Job) {
-	needed := job.BindingVolumes(0)
-	if len(needed) < 2 {
+	if len(job.BindingVolumes(0)) < 2 {
 		return
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	all, _ := c.Volumes(ctx)
-	all = slices.DeleteFunc(all, func(v api.VolumeCopy) bool { return !v.Used || v.Shared || !slices.Contains(needed, v.Name) })
-
-	apart := slices.IndexFunc(all, func(v api.VolumeCopy) bool { return v.Engine != all[0].Engine })
-	if apart < 0 {
-		return
+	for _, warning := range warnings.SplitVolumes(job, all) {
+		report.Warnf("%s; %s", warning.Detail, warning.Hint)
 	}
-	a, b := all[0], all[apart]
-	report.Warnf("job %s cannot start, because volume %s is on node %s and volume %s is on node %s; to move them to one node, run: orch move %[1]s.0 NODE",
-		job.Name, a.Name, a.NodeName, b.Name, b.NodeName)
 }
 
 // warnOfPorts warns on stderr of ingress ports of the jobs that some node cannot open. If the request for the services fails, it

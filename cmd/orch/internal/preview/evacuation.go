@@ -8,6 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/peer/core/warnings"
 )
 
 // This file names what is deleted or left behind when the volumes of a node move away.
@@ -38,7 +39,7 @@ func Drain(ctx context.Context, report output.Reporter, c console.Client, name s
 // function plan asks the nodes about a volume, and is nil if they cannot be asked.
 func Evacuation(report output.Reporter, all []api.VolumeCopy, node api.NodeID, plan func(volume string) Deletion) {
 	for _, v := range all {
-		if v.Node != node || !v.Used || v.Shared || len(v.Jobs) == 0 {
+		if !warnings.MovesOff(v, node) {
 			continue
 		}
 
@@ -63,8 +64,7 @@ func Evacuation(report output.Reporter, all []api.VolumeCopy, node api.NodeID, p
 		}
 
 		if v.Directory != "" {
-			report.Warnf("%s on %s will be outdated or empty once volume %s has moved, so move any backup script that reads it",
-				v.Directory, v.NodeName, v.Name)
+			report.Warnf("%s", warnings.StaleDirectory(v).Detail)
 		}
 	}
 }

@@ -5,12 +5,12 @@ package preview
 import (
 	"context"
 	"fmt"
-	"reflect"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/peer/core/warnings"
 )
 
 // Flags are the flags of a command that may change which data a task gets.
@@ -94,10 +94,7 @@ func hasData(j api.Job) bool { return len(j.Data())+len(j.BindingVolumes(0)) > 0
 
 // leavesDataAlone reports whether w changes nothing that bears on data. Such a write is not held up by what was wrong before.
 func (w Write) leavesDataAlone() bool {
-	next, old := w.Job.Spec(), w.Old.Spec()
-	sameMounts := reflect.DeepEqual(next.Volumes, old.Volumes) && slices.Equal(next.Scratch, old.Scratch) &&
-		slices.Equal(next.Tmpfs, old.Tmpfs)
-	return sameMounts && next.Type == old.Type && next.Copies == old.Copies && !w.asksForNoCopies()
+	return warnings.LeavesDataAlone(w.Old, w.Job) && !w.asksForNoCopies()
 }
 
 func (w Write) asksForNoCopies() bool { return w.NamesCopies && w.Job.Copies == 0 }

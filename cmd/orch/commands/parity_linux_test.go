@@ -1,0 +1,362 @@
+package commands_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/peer/peertest"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/fake"
+)
+
+// A parityCase is one input, as a command and as an HTTP request. Each is sent to a cluster of its own.
+//
+// In a command line, the text after " <<< " is a Compose file for the project shop. A line of setup may also be a request.
+type parityCase struct {
+	nodes int      // the default is 1; the nodes are named n0, n1 and so on
+	setup []string // each has to succeed, unless it begins with "!"
+
+	command string
+	exit    int
+
+	// Request is "METHOD PATH [BODY]". The body of a PUT has only the fields that replace those of the stored job, if there is one.
+	request string
+	status  int             // the default is 200
+	warning api.WarningCode // the code of the finding, if the request succeeds
+	refusal api.Code        // the code of the finding, if it fails
+
+	finding string // the command prints it exactly once, and the detail of the warning or error contains it
+}
+
+const (
+	shopWithOneService = "deploy <<< services: {web: {image: 'app:1'}}"
+	guardedWiki        = "run -d --name wiki --domain a.lan,allow=10.0.0.0/8 app:1"
+	loginService       = "run -d --name login app:1"
+	wikiWithLogin      = "run -d --name wiki --domain a.lan,forward-auth=login:80 app:1"
+	lostLogin          = "a.lan now rejects all requests, because its login service login is not running"
+)
+
+var parityCases = map[string]parityCase{
+	"omitted copies": {
+		nodes:   2,
+		setup:   []string{"run --name db -v data:/data --copies 1 --copy-every 10s db:1"},
+		command: "update db --copies 0",
+		request: `PUT /v1/jobs/db {"copies":0,"copy_every":null}`,
+		warning: api.WarnCopiesDeleted, finding: "volume data will lose 1 of its copies",
+	},
+	"mistyped volume": {
+		setup:   []string{"run --name db -v data:/data db:1"},
+		command: "update db -v dtaa:/data",
+		request: `PUT /v1/jobs/db {"volumes":[{"type":"volume","source":"dtaa","target":"/data"}]}`,
+		warning: api.WarnDataLeft, finding: "db.0 no longer uses volume data, which stays on node n0",
+	},
+	"volumes on two nodes": {
+		nodes: 2,
+		setup: []string{
+			"run --name a -v va:/a --constraint node.name==n0 app:1", "run --name b -v vb:/b --constraint node.name==n1 app:1", "rm a b",
+		},
+		command: "run -d --name db -v va:/a -v vb:/b db:1",
+		request: `PUT /v1/jobs/db {"image":"db:1","volumes":[` +
+			`{"type":"volume","source":"va","target":"/a"},{"type":"volume","source":"vb","target":"/b"}]}`,
+		status: 201, warning: api.WarnDataSplit, finding: "job db cannot start, because volume va is on node n0 and volume vb is on node n1",
+	},
+	"volume of another project": {
+		setup:   []string{"run --project shop_db --name old -v shop_db_data:/data app:1", "rm old"},
+		command: "deploy <<< {services: {db: {image: 'db:1', volumes: ['db_data:/data']}}, volumes: {db_data: {}}}",
+		request: `PUT /v1/jobs/shop-db {"image":"db:1","labels":{"orch.project":"shop"},` +
+			`"volumes":[{"type":"volume","source":"shop_db_data","target":"/data"}]}`,
+		status: 201, warning: api.WarnForeignVolume, finding: "db uses the volume shop_db_data of project shop_db",
+	},
+	"network volume": {
+		command: "run -d --name db --mount source=nfs,target=/data,volume-opt=type=nfs,volume-opt=o=addr=nas,volume-opt=device=:/db db:1",
+		request: `PUT /v1/jobs/db {"image":"db:1","volumes":[` +
+			`{"type":"volume","source":"nfs","target":"/data","options":{"type":"nfs","o":"addr=nas","device":":/db"}}]}`,
+		status: 201, warning: api.WarnNetworkVolume, finding: "job db writes to the network volume nfs",
+	},
+	"drain of a directory": {
+		nodes: 2,
+		setup: []string{
+			"node cordon n1",
+			"run --name db --mount source=data,target=/data,volume-opt=type=none,volume-opt=o=bind,volume-opt=device=/srv/db db:1",
+		},
+		command: "node drain -d n0",
+		request: "POST /v1/nodes/n0/drain",
+		status:  202, warning: api.WarnStaleDirectory, finding: "/srv/db on n0 will be outdated or empty",
+	},
+	"leftover step": {
+		setup: []string{
+			"deploy <<< {services: {db: {image: 'db:1', volumes: ['data:/data']}}, volumes: {data: {}}}",
+			"!deploy <<< {services: {db: {image: 'db:1', volumes: ['data:/data'], pre_start: [{command: fail}]}}, volumes: {data: {}}}",
+		},
+		command: "restart shop-db-pre-start", exit: exit.Refused,
+		request: "POST /v1/jobs/shop-db-pre-start/restart",
+		warning: api.WarnStepBlocked, finding: "this pre_start step would write to shop_data while job shop-db uses it",
+	},
+	"omitted allow": {
+		setup:   []string{"deploy -d <<< services: {web: {image: 'app:1', x-orch-domains: ['a.lan,allow=10.0.0.0/8']}}"},
+		command: "deploy -d <<< services: {web: {image: 'app:1', x-orch-domains: [a.lan]}}",
+		request: `PUT /v1/jobs/shop-web {"domains":[{"name":"a.lan"}]}`,
+		warning: api.WarnGuardLost, finding: "a.lan is no longer protected by allow=10.0.0.0/8",
+	},
+	"removed guard of another job": {
+		setup:   []string{guardedWiki, "run -d --name api --domain a.lan/api app:1"},
+		command: "rm wiki",
+		request: "DELETE /v1/jobs/wiki",
+		warning: api.WarnGuardLost, finding: "a.lan/api is no longer protected by allow=10.0.0.0/8",
+	},
+	"inherited guard": {
+		setup:   []string{guardedWiki},
+		command: "run -d --name api --domain a.lan/api app:1",
+		request: `PUT /v1/jobs/api {"image":"app:1","domains":[{"name":"a.lan","path":"/api"}]}`,
+		status:  201, warning: api.WarnDomainAccess, finding: "route a.lan/api of job api inherits the access rules of job wiki",
+	},
+	"login service scaled to zero": {
+		setup:   []string{loginService, wikiWithLogin},
+		command: "scale login=0",
+		request: `POST /v1/jobs/login/scale {"replicas":0}`,
+		warning: api.WarnLoginMissing, finding: lostLogin,
+	},
+	"login service stopped": {
+		setup:   []string{loginService, wikiWithLogin},
+		command: "stop login",
+		request: "POST /v1/jobs/login/stop",
+		warning: api.WarnLoginMissing, finding: lostLogin,
+	},
+	"taken name": {
+		setup: []string{
+			"run -d --project shop --name shop-db app:1",
+			"run -d --project infra --name infra-pg --network shared --network-alias db app:1",
+			"run -d --project wiki --name wiki-app --network shared app:1",
+		},
+		command: "update -d shop-db --network shared",
+		request: `PUT /v1/jobs/shop-db {"labels":{"orch.project":"shop","orch.networks":"shared"}}`,
+		warning: api.WarnNameTaken, finding: "job shop-db takes the name db from job infra-pg",
+	},
+	"lost internal network": {
+		setup: []string{
+			"network isolate --yes", "run --name edge --network proxy app:1",
+			"run --name mark --network proxy -l orch.internal-networks=proxy app:1",
+		},
+		command: "rm mark",
+		request: "DELETE /v1/jobs/mark",
+		warning: api.WarnEgressChanged, finding: "edge can now reach the LAN and the internet",
+	},
+	"networks in an open cluster": {
+		command: "deploy <<< {services: {web: {image: 'app:1', networks: [back]}}, networks: {back: {}}}",
+		request: `PUT /v1/jobs/shop-web {"image":"app:1","labels":{"orch.project":"shop","orch.networks":"shop_back"}}`,
+		status:  201, warning: api.WarnNotIsolated, finding: "are not enforced: the cluster is open",
+	},
+	"missing secret": {
+		command: "deploy <<< {services: {web: {image: 'app:1', secrets: [key]}}, secrets: {key: {external: true}}}", exit: exit.NotFound,
+		request: `PUT /v1/jobs/shop-web {"image":"app:1","secrets":[{"secret":"key"}]}`,
+		status:  201, warning: api.WarnSecretMissing, finding: `secret "key" does not exist`,
+	},
+	"job of another project": {
+		setup:   []string{"run --project blog --name shop-web app:1"},
+		command: shopWithOneService, exit: exit.Refused,
+		request: `PUT /v1/jobs/shop-web {"labels":{"orch.project":"shop"}}`,
+		warning: api.WarnProjectChanged, finding: "job shop-web already exists and does not belong to project shop",
+	},
+	"project from elsewhere": {
+		setup:   []string{"run --project shop --name shop-web -l orch.origin=example.com/ann/shop app:1"},
+		command: shopWithOneService, exit: exit.Refused,
+		request: `PUT /v1/jobs/shop-web {"labels":{"orch.project":"shop","orch.origin":"example.com/bob/shop"}}`,
+		warning: api.WarnOtherOrigin, finding: "project shop already exists: it was deployed from example.com/ann/shop",
+	},
+	"locked project": {
+		setup:   []string{shopWithOneService, `POST /v1/projects/shop/lock {"action":"take","by":"ann@laptop","deploy":"K7QW2M4X"}`},
+		command: "deploy --timeout 2s <<< services: {web: {image: 'app:2'}}", exit: exit.Waiting,
+		request: `PUT /v1/jobs/shop-web {"image":"app:2"}`,
+		warning: api.WarnProjectLocked, finding: "ann@laptop",
+	},
+	"only canaries": {
+		setup:   []string{"run --name web --replicas 2 app:1"},
+		command: "update web --image app:2 --canary 2", exit: exit.Usage,
+		request: `PUT /v1/jobs/web {"image":"app:2","update":{"canary":2}}`,
+		warning: api.WarnNoCanary, finding: "canary 2 would replace every task: the job has only 2 tasks",
+	},
+	"batch job starts over": {
+		setup:   []string{"run -d --name import --type batch app:1"},
+		command: "update -d import -e A=1",
+		request: `PUT /v1/jobs/import {"env":{"A":"1"}}`,
+		warning: api.WarnWorkRepeated, finding: "restarts batch job import from the beginning, repeating 1 task",
+	},
+}
+
+func TestCommandsAndHTTPFindTheSame(t *testing.T) {
+	for name, c := range parityCases {
+		t.Run(name+"/command", func(t *testing.T) {
+			c.afterSetup(t, func(r *parityRig) {
+				got := r.command(c.command).Want(r.T, c.exit)
+				if n := strings.Count(got.Err, c.finding); n != 1 {
+					r.T.Errorf("got\n%swith the finding %q %d times, want it once", got.Transcript(), c.finding, n)
+				}
+			})
+		})
+		t.Run(name+"/HTTP", func(t *testing.T) { c.afterSetup(t, c.checkRequest) })
+	}
+}
+
+func (c parityCase) checkRequest(r *parityRig) {
+	method, path, body := splitRequest(c.request)
+	writesJob := method == http.MethodPut && c.refusal == ""
+	if method == http.MethodPut {
+		body = r.editedJob(path, body)
+	}
+	if writesJob {
+		c.wantFinding(r.T, r.send(method, path+"?dry_run=true", body), http.StatusOK)
+	}
+
+	got := r.send(method, path, body)
+	c.wantFinding(r.T, got, max(c.status, http.StatusOK))
+	if !writesJob {
+		return
+	}
+
+	// The response is a valid job, and its warnings are not stored.
+	for _, again := range []reply{r.send(method, path, got.body), r.send(http.MethodGet, path, nil)} {
+		if again.status != http.StatusOK || len(again.Warnings) > 0 {
+			r.T.Errorf("after the write: got status %d and %s, want 200 without warnings", again.status, again.body)
+		}
+	}
+}
+
+func (c parityCase) wantFinding(t *testing.T, got reply, status int) {
+	t.Helper()
+	isFinding := func(w api.Warning) bool { return w.Code == c.warning && strings.Contains(w.Detail, c.finding) }
+	isRefusal := c.refusal != "" && got.Code == c.refusal && strings.Contains(got.Detail, c.finding)
+	if got.status != status || !isRefusal && !slices.ContainsFunc(got.Warnings, isFinding) {
+		t.Errorf("got status %d and %s\nwant %d and %s%s with %q", got.status, got.body, status, c.warning, c.refusal, c.finding)
+	}
+}
+
+func TestOrdinaryRequestsHaveNoWarnings(t *testing.T) {
+	const job = `{"image":"db:1","labels":{"orch.project":"shop"},"copies":1,"volumes":[{"type":"volume","source":"data","target":"/data"}],` +
+		`"domains":[{"name":"a.lan","allow":["10.0.0.0/8"]}]}`
+	parityCase{nodes: 2}.afterSetup(t, func(r *parityRig) {
+		for _, request := range []string{
+			"PUT /v1/jobs/db " + job, "PUT /v1/jobs/db " + strings.Replace(job, "db:1", "db:2", 1), "POST /v1/jobs/db/restart",
+			"POST /v1/jobs/db/stop", "POST /v1/jobs/db/restart", `POST /v1/jobs/db/scale {"replicas":0}`, "DELETE /v1/jobs/db",
+		} {
+			if got := r.send(splitRequest(request)); got.status >= http.StatusMultipleChoices || len(got.Warnings) > 0 {
+				r.T.Errorf("%s: got status %d and %s, want success without warnings", request, got.status, got.body)
+			}
+			r.Pass(10 * time.Second)
+		}
+	})
+}
+
+// A parityRig sends commands and requests to the first node. A container with the command "fail" exits with an error.
+type parityRig struct {
+	*peertest.Cluster
+	dial rest.DialFunc
+	dir  string // for the Compose file
+}
+
+func (c parityCase) afterSetup(t *testing.T, test func(*parityRig)) {
+	options := peertest.Options{Nodes: max(c.nodes, 1), Volumes: true, OwnOracle: true, Silent: true}
+	peertest.Test(t, options, func(t *testing.T, cluster *peertest.Cluster) {
+		r := &parityRig{Cluster: cluster, dial: cluster.Nodes[0].Agent.ServeAPI(), dir: t.TempDir() + "/shop"}
+		testkit.Must(t, os.Mkdir(r.dir, 0o755))
+		r.Play(func(s runtime.Spec) fake.Behaviour {
+			return fake.Behaviour{Ends: slices.Equal(s.Command, []string{"fail"}), RunFor: time.Second, ExitCode: 1}
+		})
+
+		for _, line := range c.setup {
+			r.prepare(line)
+			r.Pass(5 * time.Second)
+		}
+		test(r)
+	})
+}
+
+// prepare executes one line of a case's setup.
+func (r *parityRig) prepare(line string) {
+	if method, path, body := splitRequest(line); strings.HasPrefix(path, "/v1/") {
+		if got := r.send(method, path, body); got.status >= http.StatusMultipleChoices {
+			r.T.Fatalf("%s: got status %d and %s, want success", line, got.status, got.body)
+		}
+		return
+	}
+
+	line, fails := strings.CutPrefix(line, "!")
+	if got := r.command(line); (got.Code != exit.Done) != fails {
+		r.T.Fatalf("got\n%swant a failure: %t", got.Transcript(), fails)
+	}
+}
+
+func (r *parityRig) command(line string) clitest.Result {
+	line, file, hasFile := strings.Cut(line, " <<< ")
+	if hasFile {
+		path := r.dir + "/compose.yaml"
+		testkit.Write(r.T, path, file)
+		line += " " + path
+	}
+	return runOn(r.T, r.dial, line)
+}
+
+func splitRequest(request string) (method, path string, body []byte) {
+	method, tail, _ := strings.Cut(request, " ")
+	path, text, _ := strings.Cut(tail, " ")
+	return method, path, []byte(text)
+}
+
+// A reply is an HTTP response, with the fields of its body that report findings.
+type reply struct {
+	status int
+	body   []byte
+
+	Warnings []api.Warning
+	Code     api.Code
+	Detail   string
+}
+
+// send makes a request as curl would, without the Go client.
+func (r *parityRig) send(method, path string, body []byte) reply {
+	request, err := http.NewRequestWithContext(r.T.Context(), method, "http://127.0.0.1:7070"+path, bytes.NewReader(body))
+	testkit.Must(r.T, err)
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("Orch-Format", "6")
+
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return r.dial(ctx) }
+	response, err := (&http.Transport{DisableKeepAlives: true, DialContext: dial}).RoundTrip(request)
+	testkit.Must(r.T, err)
+	defer response.Body.Close()
+
+	got := reply{status: response.StatusCode}
+	got.body, err = io.ReadAll(response.Body)
+	testkit.Must(r.T, err)
+	if len(got.body) > 0 {
+		testkit.Must(r.T, json.Unmarshal(got.body, &got))
+	}
+	return got
+}
+
+// editedJob returns the job at the path with the given fields replaced. If there is no such job, it returns only those fields.
+func (r *parityRig) editedJob(path string, fields []byte) []byte {
+	stored := r.send(http.MethodGet, path, nil)
+	if stored.status == http.StatusNotFound {
+		return fields
+	}
+
+	var job map[string]json.RawMessage
+	testkit.Must(r.T, json.Unmarshal(stored.body, &job))
+	testkit.Must(r.T, json.Unmarshal(fields, &job))
+	edited, err := json.Marshal(job)
+	testkit.Must(r.T, err)
+	return edited
+}
