@@ -58,6 +58,20 @@ func TestWarningsAreInTheBodyUnlessAMemberIsOlder(t *testing.T) {
 	}
 }
 
+func TestWarningsAreRedacted(t *testing.T) {
+	const hash = "0123456789abcdef0123456789abcdef"
+	upload := api.Warning{Code: api.WarnDataLeft, Detail: "blog-web mounts " + api.FilesImage + hash}
+	url := serve(t, warningNode{Service: projects(), warnings: []api.Warning{upload}}, withTokens).URL
+
+	for token, wantShown := range map[string]bool{"ADMIN": true, "SHOP": false} {
+		res, _ := ask(t, request(t, "POST", url+"/v1/jobs/shop-web/stop", "", "Authorization", "Bearer "+api.TokenPrefix+token))
+		got := res.Header.Get("Orch-Request-Warning")
+		if !strings.Contains(got, "blog-web mounts") || strings.Contains(got, hash) != wantShown {
+			t.Errorf("%s: got %s, want the warning, with the hash of the upload: %t", token, got, wantShown)
+		}
+	}
+}
+
 func TestWarningHeadersAreLimitedButNameEachCode(t *testing.T) {
 	var all []api.Warning
 	for i := range 10 {

@@ -145,7 +145,8 @@ func (o *Operation) mandatory(name string, status int) bool {
 	}
 
 	optional := []string{
-		"Link", "Orch-Consistency", "Orch-Existed", "Orch-Log-Faults", "Orch-Log-Unreachable", "Orch-Refused", "Orch-Unresolved", "Warning",
+		"Link", "Orch-Consistency", "Orch-Existed", "Orch-Log-Faults", "Orch-Log-Unreachable", "Orch-Refused", "Orch-Request-Warning",
+		"Orch-Unresolved", "Warning",
 	}
 	return !slices.Contains(optional, name)
 }
