@@ -67,12 +67,14 @@ var parityCases = map[string]parityCase{
 	"volumes on two nodes": {
 		nodes: 2,
 		setup: []string{
-			"run --name a -v va:/a --constraint node.name==n0 app:1", "run --name b -v vb:/b --constraint node.name==n1 app:1", "rm a b",
+			"run --name a -v va:/a --constraint node.name==n0 app:1",
+			"run --name b -v vb:/b --constraint node.name==n1 app:1",
+			"rm a b",
 		},
 		command: "run -d --name db -v va:/a -v vb:/b db:1",
 		request: `PUT /v1/jobs/db {"image":"db:1","volumes":[` +
 			`{"type":"volume","source":"va","target":"/a"},{"type":"volume","source":"vb","target":"/b"}]}`,
-		status: 201, warning: api.WarnDataSplit, finding: "job db cannot start, because volume va is on node n0 and volume vb is on node n1",
+		status: 201, warning: api.WarnDataSplit, finding: "cannot start, because volume va is on node n0 and volume vb is on node n1",
 	},
 	"volume of another project": {
 		setup:   []string{"run --project shop_db --name old -v shop_db_data:/data app:1", "rm old"},
@@ -245,8 +247,8 @@ func (c parityCase) wantFinding(t *testing.T, got reply, status int) {
 }
 
 func TestOrdinaryRequestsHaveNoWarnings(t *testing.T) {
-	const job = `{"image":"db:1","labels":{"orch.project":"shop"},"copies":1,"volumes":[{"type":"volume","source":"data","target":"/data"}],` +
-		`"domains":[{"name":"a.lan","allow":["10.0.0.0/8"]}]}`
+	const job = `{"image":"db:1","labels":{"orch.project":"shop"},"copies":1,` +
+		`"volumes":[{"type":"volume","source":"data","target":"/data"}],"domains":[{"name":"a.lan","allow":["10.0.0.0/8"]}]}`
 	parityCase{nodes: 2}.afterSetup(t, func(r *parityRig) {
 		for _, request := range []string{
 			"PUT /v1/jobs/db " + job, "PUT /v1/jobs/db " + strings.Replace(job, "db:1", "db:2", 1), "POST /v1/jobs/db/restart",

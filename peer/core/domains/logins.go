@@ -59,7 +59,8 @@ func LostLogins(before, after []api.Job) (lost []LoginUse) {
 
 // DescribeLoss returns the warning for a result of [LostLogins].
 func (u LoginUse) DescribeLoss() string {
-	return fmt.Sprintf("domain %s now rejects all requests, because its login service %s is not running", u.Domain.Name+u.Domain.Path, u.Login)
+	return fmt.Sprintf("domain %s now rejects all requests, because its login service %s is not running",
+		u.Domain.Name+u.Domain.Path, u.Login)
 }
 
 // MissingLogins warns of each domain of the job whose forward-auth matches no login service in uses.

@@ -132,7 +132,8 @@ func (w Write) foreignVolumes() (warnings []api.Warning) {
 	for _, volume := range w.mountedVolumes() {
 		if IsNameClash(w.Next.Spec.Project(), w.Next.Spec, volume) {
 			detail := fmt.Sprintf("job %s uses the volume %s of project %s", w.Next.Spec.Name, volume.Name, volume.Project)
-			warnings = append(warnings, one(api.WarnForeignVolume, volume.Name, detail, "to give it a separate volume, choose another name")...)
+			const hint = "to give it a separate volume, choose another name"
+			warnings = append(warnings, one(api.WarnForeignVolume, volume.Name, detail, hint)...)
 		}
 	}
 	return warnings
