@@ -94,6 +94,9 @@ type Node struct {
 	// NoTaskNetwork explains why service names, domains and ingress ports do not work for the node's containers, as with rootless
 	// Docker. It is omitted if the node has a task network, and by releases up to 0.6.0.
 	NoTaskNetwork string `json:"no_task_network,omitempty"`
+	// Warnings lists the risks of removing this unreachable node, also in the response to its removal: the volumes that could get a
+	// second writer because the responding node sees no majority. Releases up to 0.8.0 omit it.
+	Warnings []Warning `json:"warnings,omitempty"`
 }
 
 // Disk is the last reported state of the file system that holds a node's data directory.

@@ -35,7 +35,7 @@ var flagHints = map[string]map[string]string{
 	"orch inspect":        {"f": hintFormat, "s": hintSize, "size": hintSize},
 	"orch logs":           {"details": "omit the flag: log lines have no attributes", "no-color": "omit the flag: only --raw prints colours"},
 	"orch node inspect":   {"f": hintFormat, "pretty": "for a table, run: orch nodes -o wide"},
-	"orch node rm":        {"f": hintNeedless, "force": hintNeedless},
+	"orch node rm":        {"f": "use --yes to skip the confirmation", "force": "use --yes to skip the confirmation"},
 	"orch ps":             {"n": hintNewest, "last": hintNewest, "l": hintNewest, "latest": hintNewest, "s": hintSize, "size": hintSize},
 	"orch restart":        {"s": hintSignal, "signal": hintSignal},
 	"orch run":            jobcmd.DockerFlagHints,

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/monitor"
 )
@@ -36,6 +37,9 @@ func (rq *Requests) showNode(w *world.World, n *world.Node, relayed map[api.Node
 	out.Disk = status.Disk(n)
 	out.RelayFor = relayed[n.ID]
 	out.EmptySince = w.EmptySince[n.ID].UTC()
+	if out.Status == api.NodeFailed {
+		out.Warnings = volumes.RemovalWarnings(w, n.ID)
+	}
 	if out.Self {
 		out.Reachable = true
 		if w.NotReady != nil {
