@@ -11,7 +11,8 @@ type Written struct {
 	Existed bool   // nothing was written: the job was up to date, or a request with the same key was already applied
 	Refused string // the registry's error, if it requires other credentials to resolve the image digest
 	// Unresolved says why the image's digest could not be looked up. The job then keeps the digest
-	// that it had for that image, if any. Versions up to 0.6.0 leave it empty.
+	// that it had for that image, if any, or else gets that of an image that a node has pulled for the tag.
+	// Versions up to 0.6.0 leave it empty.
 	Unresolved string `json:",omitempty"`
 	// DataWarning says which task will not get its newest data because the write has changed its mounts. Versions up to 0.7.0
 	// leave it empty.

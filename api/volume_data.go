@@ -25,6 +25,9 @@ func (j Job) Data() []string {
 // Writes reports whether the tasks of j write persistent data to host directories or named volumes.
 func (j Job) Writes() bool { return len(j.written()) > 0 }
 
+// HasLastingData reports whether the tasks of j write data that outlives the job. Unlike [Job.Writes], it counts anonymous volumes.
+func (j Job) HasLastingData() bool { return j.Writes() || len(j.AnonymousVolumes()) > 0 }
+
 // WrittenVolumes returns the named volumes to which the tasks of j write persistent data.
 func (j Job) WrittenVolumes() []Volume {
 	return slices.DeleteFunc(j.written(), func(v Volume) bool { return !v.Named() })

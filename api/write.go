@@ -85,8 +85,12 @@ type Plan struct {
 	Searched bool `json:"searched,omitempty"`
 	// Resolved is true if the image's digest was looked up successfully. Versions up to 0.6.0 omit it.
 	Resolved bool `json:"resolved,omitempty"`
-	// Unresolved says why that lookup failed. The job would keep the digest that it has for that image, if any.
+	// Unresolved says why that lookup failed. The job would keep the digest that it has for that image, if any, or else get
+	// that of an image that a node has pulled for the tag.
 	Unresolved string `json:"unresolved,omitempty"`
+	// DataImage is the image that last ran on the job's data. It is set only for a new job of a project whose tag was looked up under
+	// the pull policy "missing", and not if an image was built or pushed under that tag since. Versions up to 0.8.0 omit it.
+	DataImage *DataImage `json:"data_image,omitempty"`
 	// Auction is the record of the first auction of the dry run, with the bid of each node. It is
 	// omitted if no task would be placed, and by versions up to 0.6.0.
 	Auction *Sheet `json:"auction,omitempty"`

@@ -13,6 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/discover"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/deploys"
+	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -60,8 +61,12 @@ func (p *Peer) DropAddress(ctx context.Context, lost netip.Addr) {
 // Images returns the images that the cluster's jobs need, see [world.World.Images].
 func (p *Peer) Images() ([]string, error) { return p.state.View().Images() }
 
-// ReleasedImages returns the images that the releases of projects need, see [deploys.Images].
-func (p *Peer) ReleasedImages() []string { return deploys.Images(p.state.View()) }
+// ReleasedImages returns the images that the releases of projects need, see [deploys.Images]. Before them come those that last ran on
+// this node's data, which the next deploy of a removed project needs.
+func (p *Peer) ReleasedImages() []string {
+	w := p.state.View()
+	return append(volumes.ImagesOfOwnData(w), deploys.Images(w)...)
+}
 
 // SetDisk tells the node how much room its disk has. It is for tests in virtual time, whose nodes do not look at a real disk.
 func (p *Peer) SetDisk(d world.Disk) {

@@ -107,9 +107,10 @@ func build(s *state.State, links state.Links) (*Peer, error) {
 	p.Keeper = addresses.New(s, p.Network.ClosedPorts)
 	p.LogServer = requests.NewLogServer(s, p.Network)
 	p.ImageLister = requests.NewImageLister(s)
+	s.FindPulled = p.FindPulled
 	p.Requests = requests.New(s, requests.Parts{
 		Auctioneer: p.loop.Auctioneer, Images: transfers, Monitor: p.Monitor, Network: p.Network, Quarantine: p.quarantine,
-		Search: p.Search,
+		ImageLister: p.ImageLister, Search: p.Search,
 	})
 	return p, nil
 }

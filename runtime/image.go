@@ -114,6 +114,10 @@ type ListedImage struct {
 	Content    string   `json:"content,omitempty"`    // as in [Image]; may be empty for an image from a registry
 	OtherIDs   []string `json:"other_ids,omitempty"`  // as in [Image]
 	Unverified bool     `json:"unverified,omitempty"` // the engine may have made up the Digests
+
+	// Nodes of 0.8.0 and earlier send neither of these.
+	PulledFor []string  `json:"pulled_for,omitempty"` // the tags for which this is the last image that the node has fetched
+	PushedAt  time.Time `json:"pushed_at,omitzero"`   // when a transfer between nodes last moved a tag to it
 }
 
 // CatalogDriver is a Driver that can say which images there are, in its engine and in registries.

@@ -41,6 +41,17 @@ func (w ForeignWriter) Runs(image string) bool {
 // as "postgres:16" and "docker.io/library/postgres:17" do. An image ID equals only itself.
 func SameRepository(a, b string) bool { return repositoryOf(a) == repositoryOf(b) }
 
+// SameTag reports whether two image names without digests differ at most in their spelling, as "postgres" and
+// "docker.io/library/postgres:latest" do.
+func SameTag(a, b string) bool {
+	if a == b {
+		return true
+	}
+	first, firstErr := reference.ParseDockerRef(a)
+	second, secondErr := reference.ParseDockerRef(b)
+	return firstErr == nil && secondErr == nil && first.String() == second.String()
+}
+
 func repositoryOf(image string) string {
 	parsed, _ := reference.ParseAnyReference(image) // a malformed name is compared as it is
 	if named, ok := parsed.(reference.Named); ok {

@@ -176,3 +176,66 @@ func TestDockerNewestImage(t *testing.T) {
 		says(t, "the plan with "+registry, got.stdout, digest, `"resolved"`)
 	}
 }
+
+func TestDockerDataKeepsItsImage(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("docker-registry"); err != nil {
+		t.Skip("needs the package docker-registry")
+	}
+	for name, flavor := range map[string]dockertest.Flavor{"containerd": dockertest.Current, "classic": dockertest.Classic} {
+		t.Run(name, func(t *testing.T) {
+			parallel(t)
+			testDataKeepsItsImage(t, flavor)
+		})
+	}
+}
+
+func testDataKeepsItsImage(t *testing.T, flavor dockertest.Flavor) {
+	ctx := deadline(t, 8*patience)
+	m := newNetwork(t).machineWith(flavor, "m1", "203.0.113.7/24")
+	m.agent(ctx, "orch start --allow host-mounts")
+	hub := serveHub(ctx, t, m)
+
+	const image = "127.0.0.1:5001/team/db:1"
+	haveImage(t, m.Host(), "base:1")
+	app := layeredApp{t, t.TempDir()}
+	app.write("Dockerfile", "FROM base:1\nCOPY version /\nCOPY version /data/\n")
+	const service = "image: '" + image + "', command: [sleep], stop_grace_period: 1s, deploy: {update_config: {monitor: 1s}}"
+	app.write("compose.yaml", "name: shop\nvolumes: {data: }\nservices:\n"+
+		"  db: {"+service+", volumes: ['data:/data']}\n  worker: {"+service+"}\n")
+	publish := func(version string) {
+		app.write("version", version)
+		m.must(app.in("tag=127.0.0.1:5000/team/db:1; docker build -q -t $tag . && docker push -q $tag && docker rmi $tag"))
+	}
+	deploys := func(line, version string, texts ...string) {
+		t.Helper()
+		got := m.types(ctx, app.in(line))
+		if got.code != 0 {
+			t.Fatalf("%s: got the exit code %d, want 0: %s", line, got.code, got.stderr)
+		}
+		says(t, line, got.stderr, texts...)
+		m.runsVersion(ctx, "shop-db", version)
+		m.runsVersion(ctx, "shop-worker", version)
+	}
+	const downAndUp, kept = "orch compose down && orch compose up -d", "db keeps the image that last ran on its data"
+
+	// Docker Compose leaves a volume, and an image with its tag.
+	publish("1")
+	m.must("docker volume create --label com.docker.compose.project=shop --label com.docker.compose.volume=data shop_data")
+	m.must("docker run --rm --network none -v shop_data:/data " + image + " cat /version")
+	publish("2")
+	deploys("orch compose up -d", "1", kept, "a newer")
+	deploys("orch compose down && orch compose pull && orch compose up -d", "2")
+
+	// The second image has no tag, because it was pulled by its digest.
+	publish("3")
+	deploys(downAndUp, "2", kept, "a newer")
+	hub.down.Store(true)
+	deploys(downAndUp, "2", kept, "could not be checked")
+	m.prints(ctx, "orch run --rm "+image+" cat /version", 0, "2")
+
+	// A pushed image upgrades.
+	hub.down.Store(false)
+	app.write("version", "4")
+	deploys("docker build -q -t "+image+" . && orch image push "+image+" && "+downAndUp, "4")
+}

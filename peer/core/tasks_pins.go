@@ -59,6 +59,7 @@ func (t *Tasks) pinRecord(
 		pin.LeftBehind = record.WithoutNode(old.LeftBehind, t.cfg.ID)
 		if old.Node == t.cfg.ID {
 			pin.Unused = old.Unused // a task may already have used the data on this node
+			pin.Images = old.Images
 		}
 	}
 	return pin.Record(now)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	cerrdefs "github.com/containerd/errdefs"
+
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
@@ -34,7 +36,7 @@ func (d *Driver) Digest(ctx context.Context, image string) (string, error) {
 	}
 	digest, ok := d.Registry.Digests[image]
 	if !ok {
-		return "", errors.New("the registry does not have the image " + image)
+		return "", cerrdefs.ErrNotFound.WithMessage("the registry does not have the image " + image)
 	}
 	return digest, nil
 }

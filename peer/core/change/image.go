@@ -12,6 +12,7 @@ type AskRegistry struct {
 	Driver, Image string
 	Digest        string // the job's current digest for the image, or ""
 	Always        bool   // the job's pull policy asks for the newest image
+	IsNew         bool   // the job is new, or had another image
 }
 
 // Error names the image that has to be looked up.
@@ -60,7 +61,8 @@ func fillDigest(ch Change, spec, old *api.Job) error {
 		oldDigest = old.Digest
 	}
 	if ch.CanQueryRegistry {
-		return &AskRegistry{Driver: spec.Driver, Image: spec.Image, Digest: oldDigest, Always: spec.Pull == "always"}
+		isNew := !hasSameImage(spec, old)
+		return &AskRegistry{Driver: spec.Driver, Image: spec.Image, Digest: oldDigest, Always: spec.Pull == "always", IsNew: isNew}
 	}
 
 	// The registry gave no digest. An unchanged image keeps its old one, and a new image is left for each node to resolve.

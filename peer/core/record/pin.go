@@ -75,6 +75,8 @@ type Pin struct {
 	LeftBehind []LeftData `json:"left,omitempty"`  // older data of the slot on other nodes
 	ExpiresAt  time.Time  `json:"forget,omitzero"` // when the pin expires, since its job was removed; zero while the job exists
 
+	Images []ImageUse `json:"images,omitempty"` // the images that last ran on the directories
+
 	// Override is the wait that a user has ended for the attempt in Stamp.Mid. The node clears it when it starts the task.
 	Override Override `json:"override,omitempty"`
 

@@ -135,6 +135,8 @@ type Volume struct {
 	Origin string `json:"origin,omitempty"`
 	// DeployedFrom is the [api.LabelOrigin] of the jobs that last wrote to the volume. It outlives them.
 	DeployedFrom string `json:"deployed_from,omitempty"`
+	// Images lists the images that last ran on the volume. Only the primary keeps it current.
+	Images []ImageUse `json:"images,omitempty"`
 	// ForReaders is set if the volume was created empty for read-only tasks that are not tied to it. See [Volume.IsPlaceholder].
 	ForReaders bool `json:"for_readers,omitempty"`
 

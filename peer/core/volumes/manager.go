@@ -149,6 +149,7 @@ func (m *Manager) Reconcile(w *world.World) []action.Action {
 	m.recordStaleWrites(w)
 	m.fillInMissingOrigins(w)
 	m.recordUses(w)
+	m.recordImagesInPins(w)
 
 	return slices.Concat(
 		m.dueDiscards(w.Now),

@@ -39,7 +39,9 @@ func (m *Manager) recordsForMove(
 		newPrimary.Driver = "local"
 	}
 
+	newPrimary.Images = nil // those of an earlier time as the primary are outdated
 	if oldPrimary != nil {
+		newPrimary.Images = oldPrimary.Images
 		newPrimary.CopyDemand = oldPrimary.CopyDemand
 		if hasData {
 			newPrimary.Options = oldPrimary.Options

@@ -69,34 +69,45 @@ func (m *Manager) fillInMissingOrigins(w *world.World) {
 	}
 }
 
-// recordUses copies into the records of this node's volumes what a deletion has to know about their jobs, which are gone by then.
+// recordUses copies into the records of this node's volumes what a deletion or a later deploy has to know about their jobs, which are
+// gone by then.
 func (m *Manager) recordUses(w *world.World) {
-	var changed []*record.Volume
-	for key, volume := range m.index.VolumeRecords {
-		if key.Engine != m.engine || !volume.Exists() {
-			continue
-		}
-		if !volume.Scratch && (volume.Project == "" || volume != m.primaryOf(key.Name)) {
-			continue
-		}
-
-		scratch, deployedFrom := m.currentUse(volume)
-		if scratch != volume.Scratch || deployedFrom != volume.DeployedFrom {
-			next := *volume
-			next.Scratch = scratch
-			next.DeployedFrom = deployedFrom
-			changed = append(changed, &next)
-		}
-	}
-
-	slices.SortFunc(changed, func(a, b *record.Volume) int { return cmp.Compare(a.Key.Name, b.Key.Name) })
-	for _, next := range changed {
+	for _, next := range m.changedUses() {
 		mayWrite := next.Quorum == nil || m.holdsLeases(w, []string{next.Key.Name})
 		if mayWrite && m.manages(w, next) && w.IsCaughtUp() {
 			next.Stamp = m.writer.NextStamp(next.Stamp)
 			m.host.Put(next.Record, w.Now)
 		}
 	}
+}
+
+// changedUses returns the records that [Manager.recordUses] has to write, with their old stamps and sorted by name.
+func (m *Manager) changedUses() (changed []*record.Volume) {
+	for key, volume := range m.index.VolumeRecords {
+		if key.Engine != m.engine || !volume.Exists() {
+			continue
+		}
+
+		isPrimary := volume == m.primaryOf(key.Name)
+		scratch, deployedFrom, images := volume.Scratch, volume.DeployedFrom, volume.Images
+		if volume.Scratch || isPrimary && volume.Project != "" {
+			scratch, deployedFrom = m.currentUse(volume)
+		}
+		if isPrimary || volume.OnNetworkStorage {
+			images = m.currentImages(volume)
+		}
+
+		if scratch != volume.Scratch || deployedFrom != volume.DeployedFrom || !slices.Equal(images, volume.Images) {
+			next := *volume
+			next.Scratch = scratch
+			next.DeployedFrom = deployedFrom
+			next.Images = images
+			changed = append(changed, &next)
+		}
+	}
+
+	slices.SortFunc(changed, func(a, b *record.Volume) int { return cmp.Compare(a.Key.Name, b.Key.Name) })
+	return changed
 }
 
 // currentUse returns the values that the jobs of a volume give its fields Scratch and DeployedFrom.

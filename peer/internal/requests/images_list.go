@@ -87,12 +87,17 @@ func (il *ImageLister) askRegistry(ctx context.Context, image string) (string, e
 }
 
 // askForImages asks all members at once which images they have.
-func (il *ImageLister) askForImages(ctx context.Context) (stock catalog.Stock) {
+func (il *ImageLister) askForImages(ctx context.Context) catalog.Stock {
+	return il.askNodesForImages(ctx, func(api.NodeID) bool { return true })
+}
+
+// askNodesForImages is like [ImageLister.askForImages], but asks only the chosen members.
+func (il *ImageLister) askNodesForImages(ctx context.Context, isChosen func(api.NodeID) bool) (stock catalog.Stock) {
 	w := il.state.View()
 	var mu sync.Mutex // guards stock
 	var calls sync.WaitGroup
 	for _, n := range w.Nodes {
-		if n.Left {
+		if n.Left || !isChosen(n.ID) {
 			continue
 		}
 		name := w.NameOf(n.ID)

@@ -33,6 +33,8 @@ type Parts struct {
 	Network    *network.Network
 	Quarantine *quarantine.Store
 
+	ImageLister *ImageLister
+
 	// Search asks the nodes for volumes that have no record.
 	Search func(ctx context.Context, request core.SearchRequest, dry bool) policy.Search
 }

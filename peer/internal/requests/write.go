@@ -131,6 +131,9 @@ func (rq *Requests) beginPlan(ctx context.Context, spec api.Job, create bool, o 
 	if lookupErr != nil {
 		job.Plan.Unresolved = lookupErr.Error()
 	}
+	if asked {
+		job.Plan.DataImage = rq.dataImage(ctx, &job, search)
+	}
 	return job, trial, nil
 }
 

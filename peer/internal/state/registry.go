@@ -18,7 +18,8 @@ const (
 )
 
 // AskRegistry reports whether a change of a job has to be tried again: it has failed with err because the core does not know the
-// digest of its image. AskRegistry has then put the digest into ch, or returns why the lookup has failed.
+// digest of its image. AskRegistry has then put the digest into ch, or returns why the lookup has failed. After a
+// failure, ch may have the digest of an image that a node has pulled earlier.
 func (s *State) AskRegistry(ctx context.Context, ch *change.Change, err error) (asked bool, failure error) {
 	var ask *change.AskRegistry
 	if !errors.As(err, &ask) {
@@ -29,18 +30,26 @@ func (s *State) AskRegistry(ctx context.Context, ch *change.Change, err error) (
 	if ask.Always {
 		wait = newestWait
 	}
-	ctx, cancel := context.WithTimeout(ctx, wait)
+	lookupCtx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 
 	ch.CanQueryRegistry = false
-	ch.Digest, failure = s.lookUpDigest(ctx, ask)
+	ch.Digest, failure = s.lookUpDigest(lookupCtx, ask)
 	if errors.Is(failure, context.DeadlineExceeded) {
 		failure = fmt.Errorf("image %s: the registry did not respond within %s", ask.Image, wait)
 	}
-	if failure != nil {
-		ch.LookupError = failure.Error()
-		s.Log.WithField("job", ch.Name).WithField("image", ask.Image).WithError(failure).
-			Info("failed to resolve the image in a registry; using the job's existing digest, or else the tag on each node")
+	if failure == nil {
+		return true, nil
+	}
+
+	ch.LookupError = failure.Error()
+	s.Log.WithField("job", ch.Name).WithField("image", ask.Image).WithError(failure).
+		Info("failed to resolve the image in a registry; using the job's existing digest, an image pulled earlier, or the tag on each node")
+
+	// A node without the driver has not asked the registry, which may well answer the others.
+	hasAsked := s.Drivers[ask.Driver] != nil
+	if ask.IsNew && !ask.Always && hasAsked && s.FindPulled != nil {
+		ch.Digest = s.FindPulled(ctx, ask.Image)
 	}
 	return true, failure
 }

@@ -60,6 +60,8 @@ type State struct {
 
 	// Surveyor is set before the node serves requests.
 	Surveyor Surveyor
+	// FindPulled returns the digest of an image that a node has pulled for a tag, or "". It is set like Surveyor.
+	FindPulled func(ctx context.Context, image string) string
 
 	// Quarantined counts the jobs that this node has quarantined and nobody has restored. Only an alarm reads it, so it need not
 	// change together with the core.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
@@ -71,7 +72,7 @@ func (a *applier) storeAndStart(ctx context.Context, c console.Client, s *rollou
 	}
 
 	s.changed = a.hasChanged(s.Job.Name, before.Job, written.Job)
-	a.notes.forgetPull(written.Job)
+	a.notes.forgetPull(written.Job, written.Created)
 
 	// Deploying the same version of a failed job retries it.
 	sameVersion := written.Job.Template == before.Job.Template
@@ -98,6 +99,7 @@ func (a *applier) put(ctx context.Context, c console.Client, s *rollout) (api.Wr
 	if err != nil {
 		return api.Written{}, err
 	}
+	preview.WarnOfPulledImage(a.report, s.Name, written)
 	return written, a.checkSecretVersions(s.Job, written.Job)
 }
 

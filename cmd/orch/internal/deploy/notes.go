@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -112,16 +113,35 @@ func (ns noteStore) pulledDigest(planned, deployed api.Job) string {
 	return note.Digest
 }
 
+// pulledSince returns the digest that "orch compose pull" on this machine has found for the tag of a planned job after the given
+// image began to run on the job's data, or "". Unlike for [noteStore.pulledDigest], the pull may be old, or precede the last down.
+func (ns noteStore) pulledSince(planned api.Job, last api.DataImage) string {
+	var note pulledNote
+	if !ns.read(planned.Name, &note) || last.Digest == "" {
+		return ""
+	}
+
+	// This reverses [pullOrigin].
+	pulled, _, _ := strings.Cut(note.From, "@")
+	if _, newName, renamed := strings.Cut(note.From, " to "); renamed {
+		pulled = newName
+	}
+	if pulled != planned.Image || note.At < last.Since.Unix() {
+		return ""
+	}
+	return note.Digest
+}
+
 // forgetPull deletes the digest that "orch compose pull" saved on this machine, once the job uses that image. Otherwise a
 // deploy after a rollback would apply the image again.
-func (ns noteStore) forgetPull(job api.Job) {
+func (ns noteStore) forgetPull(job api.Job, isNew bool) {
 	var note pulledNote
 	found := ns.read(job.Name, &note)
 	if !found {
 		return
 	}
 
-	isForJob := note.JobID == job.ID || note.JobID == ""
+	isForJob := note.JobID == job.ID || note.JobID == "" || isNew // the pull may precede a down
 	if isForJob && note.Digest == job.Digest {
 		name, _ := ns.path(job.Name, note) // cannot fail: the note was just read
 		_ = os.Remove(name)                // a leftover note only names an image that the user asked for

@@ -39,6 +39,7 @@ type plan struct {
 	otherJobs []api.Job          // the jobs outside the project
 	found     []foundVolume      // the volumes that exist on nodes, but have no record
 	unchecked map[string]bool    // the images whose newest version was asked for, but is unknown
+	unpinned  map[string]bool    // the images whose tag each node has to resolve on its own
 
 	// Work for the preparer.
 	prebuilt   []prebuiltImage        // local images to use with --no-build
@@ -140,10 +141,13 @@ const (
 func (p *plan) writeOptions(job api.Job) api.WriteOptions {
 	old, exists := p.stored[job.Name]
 	if !exists {
-		return api.WriteOptions{IfNoneMatch: "*", KeepDigest: p.purpose == toRollBack}
+		return api.WriteOptions{IfNoneMatch: "*", KeepDigest: p.unpinned[job.Image] || p.purpose == toRollBack}
 	}
 	staysUnpinned := p.unchecked[job.Image] && old.Digest == "" // the write must not wait for the registry again
 	keepsImage := old.Image == job.Image && (staysUnpinned || !p.needsRegistryLookup(job))
+	if old.Image != job.Image && p.unpinned[job.Image] {
+		keepsImage = true // another failed lookup would settle for an image that was pulled earlier
+	}
 	return api.WriteOptions{IfMatch: old.ETag, KeepDigest: keepsImage || job.Digest != "" || p.purpose == toRollBack}
 }
 

@@ -51,6 +51,7 @@ func (pl *planner) check(ctx context.Context, c console.Client) error {
 		pl.placer.placeProxies,
 		pl.placer.placeMonitoring,
 		pl.placer.colocate,
+		pl.keepImagesOfData,
 
 		// Refuse what would harm data, or fail halfway.
 		pl.data.checkWriters,
@@ -78,7 +79,7 @@ func (pl *planner) checkOneOff(ctx context.Context, c console.Client) error {
 		return err
 	}
 	return inOrder(ctx, c, pl.warnOfSELinux, pl.files.nameAnonymous, pl.placer.findNetworkOwners, pl.placer.placeLocal, pl.checkUpload,
-		pl.pinNewestImages, pl.placer.checkPermissions, pl.data.checkPaths)
+		pl.pinNewestImages, pl.keepImagesOfData, pl.placer.checkPermissions, pl.data.checkPaths)
 }
 
 // reconcileWithDeployed reconciles the plan with earlier deploys. It verifies that the stored jobs come from the same

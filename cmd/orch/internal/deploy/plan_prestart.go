@@ -174,7 +174,7 @@ func (p *plan) planSteps(ctx context.Context, c console.Client, steps []api.Job,
 			step.Digest = "" // it may be that of an earlier run
 		}
 
-		planned, err := planStep(ctx, c, step, oldService, newService)
+		planned, err := p.planStep(ctx, c, step, oldService, newService)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", step.Name, err)
 		}
@@ -185,7 +185,7 @@ func (p *plan) planSteps(ctx context.Context, c console.Client, steps []api.Job,
 
 // planStep does a dry run of a pre_start step, given the stored and the new job of its service. A step that uses the service's image gets
 // the same digest, and a step that shares the service's data directories is placed on their node.
-func planStep(ctx context.Context, c console.Client, step, oldService, newService api.Job) (api.Job, error) {
+func (p *plan) planStep(ctx context.Context, c console.Client, step, oldService, newService api.Job) (api.Job, error) {
 	sameImage := step.Image == newService.Image
 	if sameImage {
 		step.Digest = newService.Digest
@@ -193,7 +193,7 @@ func planStep(ctx context.Context, c console.Client, step, oldService, newServic
 	if err := pinStepToData(ctx, c, &step, oldService); err != nil {
 		return step, err
 	}
-	return c.Plan(ctx, step, createOrUpdate, api.WriteOptions{KeepDigest: sameImage})
+	return c.Plan(ctx, step, createOrUpdate, api.WriteOptions{KeepDigest: sameImage || p.unpinned[step.Image]})
 }
 
 // pinStepToData constrains a pre_start step to the node with its service's data, if the step bind-mounts any of that data.

@@ -25,6 +25,7 @@ func (pl *planner) pinNewestImages(ctx context.Context, c console.Client) error 
 	}
 	answers := map[question]string{}
 	pl.plan.unchecked = map[string]bool{}
+	pl.plan.unpinned = map[string]bool{}
 
 	for i := range pl.plan.Services {
 		s := &pl.plan.Services[i]
@@ -46,6 +47,7 @@ func (pl *planner) pinNewestImages(ctx context.Context, c console.Client) error 
 			digest = pl.plan.storedService(*s).Digest
 		case errors.Is(err, preview.ErrUnresolved) && pl.plan.nodesMustPull(ctx, c, *s):
 			pl.report.Warnf("each node pulls the image of %s on its own: %v", s.Name, err)
+			pl.plan.unpinned[s.Job.Image] = true
 		case errors.Is(err, preview.ErrUnresolved):
 			return &exit.Fault{
 				Err:  fmt.Errorf("cannot deploy %s (nothing was changed): %w", s.Job.Name, err),

@@ -162,6 +162,7 @@ func (r *Run) submit(ctx context.Context, c console.Client, job api.Job) (w api.
 	if r.IfMatch == "" {
 		w, err = c.Submit(ctx, job, api.WriteOptions{})
 		if err == nil {
+			preview.WarnOfPulledImage(r.report(), job.Name, w)
 			r.write(job).Check(ctx, c, jobview.Accepted)
 		}
 		return w, nil, err
@@ -181,7 +182,11 @@ func (r *Run) submit(ctx context.Context, c console.Client, job api.Job) (w api.
 
 	w, err = c.Put(ctx, job, api.WriteOptions{IfMatch: r.IfMatch})
 	if err == nil {
-		warnOfKeptImage(r.report(), w)
+		if job.Image == before.Job.Image {
+			warnOfKeptImage(r.report(), w)
+		} else {
+			preview.WarnOfPulledImage(r.report(), job.Name, w)
+		}
 		r.write(job, before.Job).Check(ctx, c, jobview.Accepted)
 	}
 

@@ -41,3 +41,11 @@ func NewestDigest(ctx context.Context, report output.Reporter, c console.Client,
 	}
 	return planned.Digest, nil
 }
+
+// WarnOfPulledImage warns if a write has given a job an image that a node had pulled earlier, because the lookup of its new tag failed.
+func WarnOfPulledImage(report output.Reporter, name string, w api.Written) {
+	if w.Unresolved != "" && w.Job.Digest != "" {
+		why := strings.Join(strings.Fields(w.Unresolved), " ") // registries send several lines
+		report.Warnf("%s may run an outdated image, which a node has pulled earlier: %s", name, why)
+	}
+}

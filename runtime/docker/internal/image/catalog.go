@@ -34,6 +34,7 @@ func (s *Store) listed(ctx context.Context, conn *engine.Conn, in imagetypes.Sum
 		ID: in.ID, OtherIDs: s.notes.otherIDs(in.ID), Tags: slices.DeleteFunc(in.RepoTags, isNone), Digests: o.digests,
 		Size: in.Size,
 	}
+	out.PulledFor, out.PushedAt = s.notes.arrivalOf(in.ID)
 	if in.Created > 0 { // the engine does not know the time of an incomplete image
 		out.Created = time.Unix(in.Created, 0).UTC()
 	}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // An engine cannot be told the digests of an image that it has not pulled, nor the IDs that other engines have for it. Jobs pin images by
@@ -32,6 +33,26 @@ func (f *notesFile) setUnverified(id string, names []string) {
 	}
 }
 
+// setTag notes that the image id was fetched for the tag in name.
+func (f *notesFile) setTag(id, name string) {
+	tag, _ := split(name)
+	if tag == "" {
+		return
+	}
+	if f.Tags == nil {
+		f.Tags = map[string]string{}
+	}
+	f.Tags[tag] = id
+}
+
+// setPushed notes that a transfer has moved a tag to the image id.
+func (f *notesFile) setPushed(id string, now time.Time) {
+	if f.Pushed == nil {
+		f.Pushed = map[string]time.Time{}
+	}
+	f.Pushed[id] = now.UTC()
+}
+
 // addIDs notes that the images with these IDs have the content with that hash.
 func (f *notesFile) addIDs(hash string, ids []string) {
 	if f.IDs == nil {
@@ -52,6 +73,8 @@ func (f *notesFile) forgetNames(present map[string]bool) {
 	isGone := func(_, id string) bool { return !present[id] }
 	maps.DeleteFunc(f.Names, isGone)
 	maps.DeleteFunc(f.Unverified, isGone)
+	maps.DeleteFunc(f.Tags, isGone)
+	maps.DeleteFunc(f.Pushed, func(id string, _ time.Time) bool { return !present[id] })
 	maps.DeleteFunc(f.IDs, func(_ string, ids []string) bool {
 		return !slices.ContainsFunc(ids, func(id string) bool { return present[id] })
 	})
@@ -108,6 +131,20 @@ func (p *notebook) wasTransferred(id string) (found bool) {
 		}
 	})
 	return found
+}
+
+// arrivalOf returns the sorted tags for which the image id was fetched, and when it was last pushed, or the zero time.
+func (p *notebook) arrivalOf(id string) (tags []string, pushedAt time.Time) {
+	p.read(func(notes notesFile) {
+		for tag, image := range notes.Tags {
+			if image == id {
+				tags = append(tags, tag)
+			}
+		}
+		pushedAt = notes.Pushed[id]
+	})
+	slices.Sort(tags)
+	return tags, pushedAt
 }
 
 // digestsOf adds to digests the names with digests that the notes have for the image id, and returns them sorted.

@@ -48,6 +48,10 @@ type notesFile struct {
 	Unverified map[string]string `json:"unverified,omitempty"`
 	// IDs maps the content hash of a transferred image to the IDs that engines have for it, including this engine.
 	IDs map[string][]string `json:"ids,omitempty"`
+	// Tags maps a canonical tag to the ID of the image that was last fetched for it. A pull by digest sets no tag in the engine.
+	Tags map[string]string `json:"tags,omitempty"`
+	// Pushed maps the ID of an image to when a transfer between nodes last moved a tag to it.
+	Pushed map[string]time.Time `json:"pushed,omitempty"`
 }
 
 // addName adds a name to the note about an image, and reports whether there is such a note.
@@ -138,6 +142,8 @@ func (s *Store) noteImage(ctx context.Context, conn *engine.Conn, name string, p
 		return err
 	}
 	return s.notes.edit(conn.System.ID, func(notes *notesFile) {
+		notes.setTag(in.ID, name)
+
 		full, _ := canonical(name)
 		if !notes.addName(in.ID, full) && !present[in.ID] {
 			notes.Images = append(notes.Images, note{ID: in.ID, Names: []string{full}})

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
 	imagetypes "github.com/docker/docker/api/types/image"
@@ -113,6 +114,10 @@ func (s *Store) Name(ctx context.Context, i runtime.Image, name string) error {
 			notes.setUnverified(i.ID, i.Unverified)
 			notes.addName(i.ID, canonicalTag)
 			notes.unmarkStandby(i.ID)
+			notes.setTag(i.ID, name)
+			if digest == "" {
+				notes.setPushed(i.ID, time.Now())
+			}
 		})
 	})
 }

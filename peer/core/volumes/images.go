@@ -1,0 +1,165 @@
+package volumes
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// This file records which images run on the data of projects. A newer image may convert the data for good, so a service that is
+// removed and deployed again gets the recorded one. See [TraceImage].
+
+// maxImageUses limits the uses in one record, unless more jobs than that still exist.
+const maxImageUses = 8
+
+// currentImages returns the value that the tasks on a volume give its field Images.
+func (m *Manager) currentImages(volume *record.Volume) []record.ImageUse {
+	name := volume.Key.Name
+	uses := volume.Images
+	for _, jobName := range m.index.JobsMounting(name) {
+		job := m.index.Job(jobName)
+		if !isImageRecorded(job, uses) {
+			continue
+		}
+
+		// During an update, tasks of two versions can share the volume.
+		var latest *record.Assignment
+		for slot := range job.Replicas() {
+			task := m.index.Slot(job.Slot(slot))
+			spec := startedSpec(job, task)
+			if spec == nil || !hasSource(dataMounts(spec, slot), name) {
+				continue
+			}
+			if latest == nil || task.StartedAt.After(latest.StartedAt) {
+				latest = task
+			}
+		}
+		uses = m.withImageOf(uses, job, latest)
+	}
+	return uses
+}
+
+// recordImagesInPins records the images that run on the directories of this node.
+func (m *Manager) recordImagesInPins(w *world.World) {
+	var changed []*record.Pin
+	for key, pin := range m.index.Pins {
+		if pin.Removed || pin.Node != m.self || !m.index.Jobs.Has(key.Job) {
+			continue
+		}
+		job := m.index.Job(key.Job)
+		if !isImageRecorded(job, pin.Images) || len(job.Spec.Data()) == 0 {
+			continue
+		}
+
+		task := m.index.Slot(job.Slot(key.Slot))
+		if task == nil || task.Owner() != m.self {
+			continue
+		}
+		if uses := m.withImageOf(pin.Images, job, task); !slices.Equal(uses, pin.Images) {
+			next := *pin
+			next.Images = uses
+			changed = append(changed, &next)
+		}
+	}
+	if len(changed) == 0 || !w.IsCaughtUp() {
+		return
+	}
+
+	slices.SortFunc(changed, func(a, b *record.Pin) int { return cmp.Compare(a.Key.TableKey(), b.Key.TableKey()) })
+	for _, next := range changed {
+		next.Stamp = m.writer.NextStamp(next.Stamp)
+		m.host.Put(next.Record, w.Now)
+	}
+}
+
+// isImageRecorded reports whether the job's image belongs among the uses of its data. Only deploys read them, so a job outside
+// all projects counts only if it runs a project's image on the data.
+func isImageRecorded(job *record.Job, uses []record.ImageUse) bool {
+	if job == nil || job.Removed || !job.Spec.CanPin() {
+		return false
+	}
+
+	isTagKnown := len(usesOfTag(uses, job.Spec.Image)) > 0
+	if isTemporary(&job.Spec) {
+		return job.Spec.Project() != "" && !isTagKnown // it has created the data, or is the first to use it
+	}
+	return job.Spec.Project() != "" || isTagKnown
+}
+
+// isTemporary reports whether the job is a one-off command or a pre_start step.
+func isTemporary(spec *api.Job) bool {
+	return spec.Labels[api.LabelOneOff] != "" || spec.Labels[api.LabelLike] != "" || spec.Labels[api.LabelPreStartOf] != ""
+}
+
+// startedSpec returns the version of the job with which the task has started, or nil. The task may be nil.
+func startedSpec(job *record.Job, task *record.Assignment) *api.Job {
+	if task == nil || task.StartedAt.IsZero() {
+		return nil
+	}
+	return job.SpecWithHash(task.Hash)
+}
+
+// dataMounts returns the mounts in which a task keeps data that outlives its job.
+func dataMounts(spec *api.Job, slot int) []api.Volume {
+	mounts := policy.WrittenMounts(spec, slot)
+	for _, anonymous := range spec.AnonymousVolumes() {
+		mounts = append(mounts, anonymous.For(slot))
+	}
+	return mounts
+}
+
+// withImageOf returns the uses, updated with the image of a task of the job. The task may be nil.
+func (m *Manager) withImageOf(uses []record.ImageUse, job *record.Job, task *record.Assignment) []record.ImageUse {
+	spec := startedSpec(job, task)
+	if spec == nil {
+		return uses
+	}
+	isKnown := func(use record.ImageUse) bool {
+		return use.Job == spec.Name && use.Image == spec.Image && use.Digest == spec.Digest
+	}
+	if slices.ContainsFunc(uses, isKnown) {
+		return uses
+	}
+
+	// The task supersedes its own job's use, and that of a removed job with the same tag, as after a rename.
+	var next []record.ImageUse
+	for i, use := range uses {
+		user := m.index.Job(use.Job)
+		isRemoved := user == nil || user.Removed
+		isSurplus := len(uses)-i >= maxImageUses
+		isObsolete := isRemoved && (isSurplus || runtime.SameTag(use.Image, spec.Image))
+		if use.Job != spec.Name && !isObsolete {
+			next = append(next, use)
+		}
+	}
+	return append(next, record.ImageUse{Job: spec.Name, Image: spec.Image, Digest: spec.Digest, Since: task.StartedAt.UTC()})
+}
+
+// ImagesOfOwnData returns the pinned images that last ran on the volumes and directories of this node.
+func ImagesOfOwnData(w *world.World) []string {
+	var uses []record.ImageUse
+	for name := range w.Index.Volumes {
+		if primary := w.PrimaryOf(name); primary != nil && primary.Key.Engine == w.Engine {
+			uses = append(uses, primary.Images...)
+		}
+	}
+	for _, pin := range w.Index.Pins {
+		if !pin.Removed && pin.Node == w.Self {
+			uses = append(uses, pin.Images...)
+		}
+	}
+
+	images := map[string]bool{}
+	for _, use := range uses {
+		if use.Digest != "" {
+			images[use.Image+"@"+use.Digest] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(images))
+}
