@@ -232,7 +232,7 @@ func testDataKeepsItsImage(t *testing.T, flavor dockertest.Flavor) {
 	deploys(downAndUp, "2", kept, "a newer")
 	hub.down.Store(true)
 	deploys(downAndUp, "2", kept, "could not be checked")
-	m.prints(ctx, "orch run --rm "+image+" cat /version", 0, "2")
+	m.shows(ctx, "orch run --rm "+image+" cat /version", "^2\n?$")
 
 	// A pushed image upgrades.
 	hub.down.Store(false)

@@ -24,7 +24,7 @@ func (m *Manager) currentImages(volume *record.Volume) []record.ImageUse {
 	uses := volume.Images
 	for _, jobName := range m.index.JobsMounting(name) {
 		job := m.index.Job(jobName)
-		if !isImageRecorded(job, uses) {
+		if !needsRecording(job, uses) {
 			continue
 		}
 
@@ -53,7 +53,7 @@ func (m *Manager) recordImagesInPins(w *world.World) {
 			continue
 		}
 		job := m.index.Job(key.Job)
-		if !isImageRecorded(job, pin.Images) || len(job.Spec.Data()) == 0 {
+		if !needsRecording(job, pin.Images) || len(job.Spec.Data()) == 0 {
 			continue
 		}
 
@@ -78,11 +78,14 @@ func (m *Manager) recordImagesInPins(w *world.World) {
 	}
 }
 
-// isImageRecorded reports whether the job's image belongs among the uses of its data. Only deploys read them, so a job outside
-// all projects counts only if it runs a project's image on the data.
-func isImageRecorded(job *record.Job, uses []record.ImageUse) bool {
+// needsRecording reports whether the job's image belongs among the uses of its data, but is missing. Only deploys read them, so a
+// job outside all projects counts only if it runs a project's image on the data.
+func needsRecording(job *record.Job, uses []record.ImageUse) bool {
 	if job == nil || job.Removed || !job.Spec.CanPin() {
 		return false
+	}
+	if hasUse(uses, &job.Spec) {
+		return false // the usual case, which spares each pass a look at the job's tasks
 	}
 
 	isTagKnown := len(usesOfTag(uses, job.Spec.Image)) > 0
@@ -90,6 +93,13 @@ func isImageRecorded(job *record.Job, uses []record.ImageUse) bool {
 		return job.Spec.Project() != "" && !isTagKnown // it has created the data, or is the first to use it
 	}
 	return job.Spec.Project() != "" || isTagKnown
+}
+
+// hasUse reports whether the uses have the job with the image of this version.
+func hasUse(uses []record.ImageUse, spec *api.Job) bool {
+	return slices.ContainsFunc(uses, func(use record.ImageUse) bool {
+		return use.Job == spec.Name && use.Image == spec.Image && use.Digest == spec.Digest
+	})
 }
 
 // isTemporary reports whether the job is a one-off command or a pre_start step.
@@ -117,13 +127,7 @@ func dataMounts(spec *api.Job, slot int) []api.Volume {
 // withImageOf returns the uses, updated with the image of a task of the job. The task may be nil.
 func (m *Manager) withImageOf(uses []record.ImageUse, job *record.Job, task *record.Assignment) []record.ImageUse {
 	spec := startedSpec(job, task)
-	if spec == nil {
-		return uses
-	}
-	isKnown := func(use record.ImageUse) bool {
-		return use.Job == spec.Name && use.Image == spec.Image && use.Digest == spec.Digest
-	}
-	if slices.ContainsFunc(uses, isKnown) {
+	if spec == nil || hasUse(uses, spec) {
 		return uses
 	}
 

@@ -171,6 +171,25 @@ func TestDataImageWhileANodeIsDown(t *testing.T) {
 	})
 }
 
+// A job without a digest has run the image with the tag on its node, which only that node can name.
+func TestDataImageOfAnUnreachableNode(t *testing.T) {
+	withHookCluster(t, 3, func(t *testing.T, h *hookCluster) {
+		push := h.withRegistry()
+		h.file("services: {db: {image: 'db:1', volumes: ['data:/d']}}\nvolumes: {data: }")
+		h.want("volume create shop_data --node n2", exit.Done)
+		h.want("deploy", exit.Done)
+		h.want("compose down", exit.Done)
+		h.Crash(h.Nodes[2])
+		h.Pass(time.Minute)
+
+		push("db:1", "2")
+		h.want("deploy -d", exit.Done, "did not list its images")
+		if got := h.job("shop-db").Digest; got != "" {
+			t.Errorf("got the digest %s, want none", got)
+		}
+	})
+}
+
 func TestImagesWithoutTheRegistry(t *testing.T) {
 	for name, fault := range map[string]fake.Registry{
 		"down": {Err: errors.New("503")}, "wrong login": {Err: runtime.ErrRefused}, "hangs": {Takes: time.Hour},
