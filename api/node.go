@@ -94,7 +94,8 @@ type Node struct {
 	// NoTaskNetwork explains why service names, domains and ingress ports do not work for the node's containers, as with rootless
 	// Docker. It is omitted if the node has a task network, and by releases up to 0.6.0.
 	NoTaskNetwork string `json:"no_task_network,omitempty"`
-	// Warnings lists the risks to data in the response to a drain. Releases up to 0.8.0 omit it.
+	// Warnings lists the risks to data in the response to a drain. For an unreachable node, and in the response to its removal, it lists
+	// the volumes that could get a second writer because the responding node sees no majority. Releases up to 0.8.0 omit it.
 	Warnings []Warning `json:"warnings,omitempty"`
 }
 

@@ -140,6 +140,8 @@ type Volume struct {
 	// FormerJob and FormerPath say which job mounted this data as an anonymous volume, and where, before it was deleted and restored.
 	FormerJob  string `json:"former_job,omitempty"`
 	FormerPath string `json:"former_path,omitempty"`
+	// Images lists the images that last ran on the volume. Only the primary keeps it current.
+	Images []ImageUse `json:"images,omitempty"`
 	// ForReaders is set if the volume was created empty for read-only tasks that are not tied to it. See [Volume.IsPlaceholder].
 	ForReaders bool `json:"for_readers,omitempty"`
 
