@@ -15,6 +15,7 @@ type WarningCode string
 // Warnings about data.
 const (
 	WarnSecondWriter WarningCode = "second_writer" // two tasks may write to the same data
+	WarnSharedData   WarningCode = "shared_data"   // a job grows beyond one task, and its tasks write to the same files
 	WarnOtherData    WarningCode = "other_data"    // a task may start with outdated data
 	WarnDataBarred   WarningCode = "data_barred"   // a task cannot start, because no eligible node has its data
 )

@@ -47,6 +47,16 @@ type MountDriver interface {
 	MountPoint(ctx context.Context, dir string) string
 	// IsMounted reports whether a file system is mounted at a directory. It does not wait for that file system.
 	IsMounted(dir string) bool
+	// MountsBelow returns where file systems are mounted below a directory. It does not wait for them.
+	MountsBelow(dir string) []string
+	// InspectDir describes a directory and its disk. It returns the zero value if they do not become known soon.
+	InspectDir(ctx context.Context, dir string) DirState
+}
+
+// DirState describes a directory of the machine.
+type DirState struct {
+	Disk  string // identifies its file system across reboots; "" if unknown, or if the file system is in memory or on the network
+	Empty bool   // the directory is missing, or has no files
 }
 
 // EngineRenamer is a VolumeDriver whose engine can get another ID. A cloned machine needs that, since it starts with the ID of the

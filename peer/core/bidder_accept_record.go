@@ -29,6 +29,9 @@ func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict biddi
 	}
 
 	assignment.Writers.ColdStart = bd.cfg.FindsWriters && policy.IsColdStart(job, previous)
+	if assignment.Writers.ColdStart && previous != nil {
+		bd.mounts.noteTwins(offer.key, policy.PastTwins(w, job, previous))
+	}
 
 	if !job.Spec.StopFirst() {
 		assignment.OwnsNetwork = len(bd.index.Sidecars[offer.key.Job]) > 0

@@ -68,7 +68,7 @@ func (bd *Bidder) dataRefusalForAward(w *world.World, key record.SlotKey, lostVo
 	if holders != nil && !slices.Contains(holders.Nodes, bd.cfg.ID) {
 		return permanentRefusal(bidding.CodeDataElsewhere, holders.Why.String())
 	}
-	return nil
+	return bd.twinRefusal(w, job, key)
 }
 
 // refusalFor converts a data check's verdict that blocks a task into an auction refusal.

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
@@ -28,6 +30,7 @@ type Mounts struct {
 	unsaved   bool                    // byPin has changed since it was saved
 	passes    map[record.SlotKey]pass // the attempts that have passed the check before their first start
 	unmounted []string                // the mount points among them at which nothing is mounted now
+	nested    []string                // the mount points of the file systems that are mounted below those
 	recorded  map[record.SlotKey]bool // the slots whose file systems this boot has noted
 }
 
@@ -35,6 +38,8 @@ type Mounts struct {
 type Mounted struct {
 	MountPoints map[string]string `json:"at"`              // the mount point, by directory; those on the root file system are left out
 	PinMajor    uint64            `json:"moves,omitempty"` // the pin's Stamp.Major then; a user's move raises it and voids MountPoints
+
+	DiskUses map[string]policy.DiskUse `json:"disk_ids,omitempty"` // by directory; only for services
 
 	NodeMemory // only in the entry [NodeEntry]
 }
@@ -65,11 +70,13 @@ func (m *Mounts) dataDirs(key record.SlotKey) []string {
 }
 
 // noteMounted records the mount point of each of the slot's data directories.
-func (m *Mounts) noteMounted(key record.SlotKey, mountPoints map[string]string) {
+func (m *Mounts) noteMounted(key record.SlotKey, found *effect.FindMounts, now time.Time) {
 	m.recorded[key] = true
 
 	pinRecordKey := key.PinKey().TableKey()
-	current := Mounted{MountPoints: m.mountPointsToRecord(key, mountPoints, m.byPin[pinRecordKey])}
+	previous := m.byPin[pinRecordKey]
+	current := Mounted{MountPoints: m.mountPointsToRecord(key, found.At, previous)}
+	current.DiskUses = m.disksToRecord(key, found.States, previous.DiskUses, now)
 	if len(current.MountPoints) == 0 {
 		current = Mounted{}
 	} else if pin := m.index.Pins[key.PinKey()]; pin != nil {
@@ -110,7 +117,7 @@ func (m *Mounts) isUnmounted(key record.SlotKey, dir string) bool {
 	if movedByUser {
 		return false
 	}
-	return slices.Contains(m.unmounted, mountPoint)
+	return m.lacksDisk(dir, mountPoint)
 }
 
 // isDiskOverridden reports whether a user has told the slot's current attempt to start without its disk.
@@ -250,3 +257,6 @@ func Unmounted(noted map[string]Mounted, isMounted func(point string) bool) []st
 // them before every tick, award and flow step. With outdated information, an empty directory could be mistaken for a
 // task's data.
 func (m *Mounts) SetUnmounted(points []string) { m.unmounted = points }
+
+// SetNested records where file systems are mounted below the points of [Mounts.SetUnmounted].
+func (m *Mounts) SetNested(points []string) { m.nested = points }

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 )
@@ -25,7 +26,7 @@ const maxRemembered = 1024
 type NodeMemory struct {
 	Disks   policy.Disks                `json:"disks,omitempty"`
 	Volumes map[string]policy.VolumeUse `json:"volumes,omitempty"`
-	Pairs   []string                    `json:"pairs,omitempty"` // see [policy.Sharer.Pair]
+	Pairs   []string                    `json:"pairs,omitempty"` // see [policy.Sharer.Pair] and [policy.Twin.Pair]
 }
 
 // Disks returns the disks on which this node has seen data. The caller must not modify them.
@@ -71,7 +72,7 @@ func (m *Mounts) setDisks(disks policy.Disks) {
 
 // findDisks looks up the mount points of directories, and remembers their disks. It also makes the
 // caller check which of the node's disks are mounted, which an idle node does not poll.
-func (m *Mounts) findDisks(f *flow.Flow, driver string, dirs []string) (map[string]string, error) {
+func (m *Mounts) findDisks(f *flow.Flow, driver string, dirs []string) (*effect.FindMounts, error) {
 	find := &effect.FindMounts{Driver: driver, Dirs: dirs}
 	if len(dirs) > 0 {
 		if err := f.Do(find); err != nil {
@@ -84,17 +85,22 @@ func (m *Mounts) findDisks(f *flow.Flow, driver string, dirs []string) (map[stri
 			m.setDisks(m.Disks().With(dir, point))
 		}
 	}
-	return find.At, nil
+	return find, nil
 }
 
 // missingBelow returns the mount point of a missing disk that should hold one of the paths, or "".
 func (m *Mounts) missingBelow(paths ...string) string {
 	for _, path := range paths {
-		if point := m.Disks().Of(path); slices.Contains(m.unmounted, point) {
+		if point := m.Disks().Of(path); m.lacksDisk(path, point) {
 			return point
 		}
 	}
 	return ""
+}
+
+// lacksDisk reports whether a path that belongs on the disk at the mount point is unavailable now.
+func (m *Mounts) lacksDisk(path, point string) bool {
+	return slices.Contains(m.unmounted, point) && !policy.IsOnNestedDisk(path, point, m.nested...)
 }
 
 // useOf returns what is known about the use of a volume on this node.
@@ -139,6 +145,17 @@ func (m *Mounts) noteUse(spec *api.Job, key record.SlotKey, sharers []policy.Sha
 		memory.Volumes = uses
 	}
 	m.set(NodeEntry, Mounted{NodeMemory: memory})
+}
+
+// describeDataOfOthers names a host directory of the task that only other projects have used on this node, or returns nil.
+// Such a volume is named after its path, so checkouts on different hosts get the same volume without asking for it.
+func (m *Mounts) describeDataOfOthers(spec *api.Job, key record.SlotKey) *reason.Reason {
+	for _, mount := range chosenVolumes(spec, key.Slot) {
+		if use := m.useOf(mount.Source); mount.Directory() != "" && use.IsOfOthers(spec) {
+			return reason.New(reason.DataOfOthers, mount.Directory(), m.cfg.Name, use.Owners[0])
+		}
+	}
+	return nil
 }
 
 // chosenVolumes returns the named volumes that a start of the task chooses for its project.

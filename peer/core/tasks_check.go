@@ -2,7 +2,7 @@ package core
 
 // Every start of a task begins with the check in this file, whichever command, schedule or crash
 // has caused it. A task waits only on evidence: its disk is not mounted, another node has the data
-// that it may need, or another job runs the same database. The task keeps its slot meanwhile, so
+// that it may need, or another task runs the same database. The task keeps its slot meanwhile, so
 // that no other node starts it without the data. A user ends the wait by moving the task to its
 // own node, see [record.Pin.Override].
 
@@ -32,6 +32,7 @@ type pass struct {
 type doubt struct {
 	why  *reason.Reason // nil if there is none
 	node api.NodeID     // see [record.Writers.OtherData]
+	twin bool           // see [record.Writers.ForTwin]
 }
 
 func (d *doubt) add(why *reason.Reason) { d.why = reason.Combine(d.why, why) }
@@ -142,6 +143,9 @@ func (f *taskFlow) checkDoubts(job *record.Job, attempt *record.Assignment) erro
 	// No effect may come between this step and the pass, or two new services could both miss the other.
 	if isFirstStart && attempt.YieldsToWriters() {
 		found.add(f.describeRival(&job.Spec, found))
+		if err := f.checkTwins(&job.Spec, &found); err != nil {
+			return err
+		}
 	}
 	overridden := f.takeOverride(record.OverrideData)
 	if found.why != nil && !overridden {
@@ -173,6 +177,7 @@ func (f *taskFlow) reportDoubt(found doubt) {
 
 		attempt.Writers.Overridable = found.why != nil
 		attempt.Writers.OtherData = found.node
+		attempt.Writers.ForTwin = found.twin
 	})
 }
 
@@ -236,11 +241,11 @@ func (f *taskFlow) describeRival(spec *api.Job, found doubt) *reason.Reason {
 
 	for _, sharer := range t.sharersOf(spec, f.start.Key, f.Now) {
 		if sharer.IsRival() && !slices.Contains(t.mounts.memory().Pairs, sharer.Pair(spec.Name)) {
-			why := reason.New(reason.SecondInstance, sharer.Job, sharer.Data)
 			if found.node != "" {
-				return why // the task probably has its own data, and is no replacement
+				// The task probably has its own data, and is no replacement.
+				return reason.New(reason.SecondInstance, sharer.Job, sharer.Data)
 			}
-			return reason.New(reason.ReplaceRival, why, sharer.Job)
+			return reason.New(reason.ReplaceRival, sharer.Explain(spec, f.start.Key.Slot), sharer.Job)
 		}
 	}
 	return nil

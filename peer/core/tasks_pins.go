@@ -263,14 +263,15 @@ func (f *taskFlow) noteMounts(driver string, key record.SlotKey) {
 	}
 
 	spec := t.mounts.specOf(key)
-	mountPoints, err := t.mounts.findDisks(f.Flow, driver, policy.HostDirs(spec, key.Slot))
+	found, err := t.mounts.findDisks(f.Flow, driver, policy.HostDirs(spec, key.Slot))
 	if err != nil {
 		return
 	}
 
-	t.mounts.noteMounted(key, mountPoints)
+	t.mounts.noteMounted(key, found, f.Now)
 	if t.cfg.FindsWriters {
 		t.mounts.noteUse(spec, key, t.sharersOf(spec, key, f.Now))
+		t.mounts.noteTwins(key, t.runningTwins(spec, key, f.Now))
 	}
 	t.mounts.save(f.Flow)
 }

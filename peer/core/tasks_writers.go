@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -64,11 +65,13 @@ func (f *taskFlow) checkWriters() error {
 	}
 
 	search.Sharers = t.sharersOf(&job.Spec, start.Key, f.Now)
+	search.Twins = t.runningTwins(&job.Spec, start.Key, f.Now)
+	warning := cmp.Or(search.Warning(&job.Spec), t.mounts.describeDataOfOthers(&job.Spec, start.Key))
 	t.table.updateSlot(start.Key, start.Epoch, f.Now, func(assignment *record.Assignment) {
 		if assignment.AwaitsWriter() {
 			assignment.SetReason(nil)
 		}
-		assignment.Writers.SetWarning(search.Warning(&job.Spec))
+		assignment.Writers.SetWarning(warning)
 	})
 	return nil
 }
@@ -84,6 +87,9 @@ func (t *Tasks) sharersOf(spec *api.Job, key record.SlotKey, now time.Time) []po
 // refreshWriterWarning updates or clears the warning of a running task.
 func (t *Tasks) refreshWriterWarning(f *flow.Flow, check action.CheckWriters) {
 	attempt := t.index.Slot(check.Key)
+	if attempt != nil && attempt.Writers.Kind == reason.KindDataOfOthers {
+		return // it describes what the task found when it started
+	}
 	spec := t.index.Job(check.Key.Job).SpecOfTask(attempt)
 
 	// Jobs may share data for years, and the table is enough to follow that.
@@ -96,6 +102,7 @@ func (t *Tasks) refreshWriterWarning(f *flow.Flow, check action.CheckWriters) {
 	}
 
 	search.Sharers = t.sharersOf(spec, check.Key, f.Now)
+	search.Twins = t.runningTwins(spec, check.Key, f.Now)
 	t.table.updateSlot(check.Key, check.Epoch, f.Now, func(assignment *record.Assignment) {
 		assignment.Writers.SetWarning(search.Warning(spec))
 	})

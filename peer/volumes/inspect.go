@@ -84,7 +84,9 @@ func (in *inspector) run(ctx context.Context, view func() *world.World) {
 // Conditions returns the problems that the background checks have found with this node's volumes and copies.
 func (m *Manager) Conditions() []alerts.Condition {
 	in := m.inspector
-	return slices.Concat(in.replicas.Conditions(), in.volumes.Conditions(), in.foundData.Conditions(), in.anonymous.Conditions())
+	return slices.Concat(
+		in.replicas.Conditions(), in.volumes.Conditions(), in.foundData.Conditions(), in.anonymous.Conditions(), m.replacedDisks(),
+	)
 }
 
 // newInspector returns an inspector with the checks that this node's drivers support.

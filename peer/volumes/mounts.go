@@ -11,7 +11,9 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -59,11 +61,15 @@ func writeMounts(path string, mounts map[string]core.Mounted) error {
 // findMounts looks up the mount point of the file system that holds each directory, and stores the results in the effect.
 func (m *Manager) findMounts(ctx context.Context, e *effect.FindMounts) error {
 	e.At = map[string]string{}
+	e.States = map[string]runtime.DirState{}
 	if d, ok := m.state.Drivers[e.Driver].(runtime.MountDriver); ok {
 		for _, dir := range e.Dirs {
 			// A symbolic link that the node has not seen before may lead to a missing disk.
 			if point := d.MountPoint(ctx, dir); point != "" {
 				e.At[dir] = cmp.Or(m.state.MissingDisk(dir), point)
+				if point != policy.RootDisk {
+					e.States[dir] = d.InspectDir(ctx, dir)
+				}
 			}
 		}
 	}
@@ -75,7 +81,7 @@ func (m *Manager) findMounts(ctx context.Context, e *effect.FindMounts) error {
 func (m *Manager) findMissingDisks() {
 	expected := m.mounted.Load()
 	if d := state.DriverWith[runtime.MountDriver](m.state); d != nil && expected != nil {
-		missing := (*expected)[core.NodeEntry].Disks.Missing(d.IsMounted)
+		missing := (*expected)[core.NodeEntry].Disks.Missing(state.DiskPresence(d))
 		m.missing.Store(&missing)
 	}
 }
@@ -131,9 +137,27 @@ func (m *Manager) Unmounted() []string {
 		return nil
 	}
 
-	points := core.Unmounted(*expected, d.IsMounted)
+	points := core.Unmounted(*expected, state.DiskPresence(d))
 	if missing := m.missing.Load(); missing != nil {
-		points = append(points, slices.DeleteFunc(slices.Clone(*missing), d.IsMounted)...)
+		points = append(points, slices.DeleteFunc(slices.Clone(*missing), state.DiskPresence(d))...)
 	}
 	return points
+}
+
+// MountsBelow returns where file systems are mounted below the directories, for [core.Mounts.SetNested].
+func (m *Manager) MountsBelow(dirs []string) (points []string) {
+	for _, dir := range dirs {
+		if d := state.DriverWith[runtime.MountDriver](m.state); d != nil {
+			points = append(points, d.MountsBelow(dir)...)
+		}
+	}
+	return points
+}
+
+// replacedDisks returns a condition for each task that has started on a blank disk in place of its own.
+func (m *Manager) replacedDisks() []alerts.Condition {
+	if mounted := m.mounted.Load(); mounted != nil {
+		return core.ReplacedDisks(*mounted)
+	}
+	return nil
 }

@@ -2,10 +2,15 @@ package docker
 
 import (
 	"context"
+	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
+	"syscall"
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime"
@@ -41,16 +46,16 @@ func (d *Driver) Local(ctx context.Context, path string) bool {
 }
 
 // withinStatTime calls ask in a goroutine, and returns its result and true if it returns within statTime and before ctx ends.
-func withinStatTime(ctx context.Context, ask func() string) (string, bool) {
+func withinStatTime[T any](ctx context.Context, ask func() T) (result T, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, statTime)
 	defer cancel()
-	answer := make(chan string, 1)
+	answer := make(chan T, 1)
 	go func() { answer <- ask() }()
 	select {
 	case s := <-answer:
 		return s, true
 	case <-ctx.Done():
-		return "", false
+		return result, false
 	}
 }
 
@@ -70,6 +75,40 @@ func (d *Driver) MountPoint(ctx context.Context, dir string) string {
 // it.
 func (d *Driver) IsMounted(dir string) bool {
 	return mountTable().Find(dir).Point == filepath.Clean(dir)
+}
+
+// MountsBelow implements [runtime.MountDriver]. It reads only the mount table.
+func (d *Driver) MountsBelow(dir string) (points []string) {
+	for _, mount := range mountTable() {
+		if strings.HasPrefix(mount.Point, dir+"/") {
+			points = append(points, mount.Point)
+		}
+	}
+	return points
+}
+
+// InspectDir implements [runtime.MountDriver].
+func (d *Driver) InspectDir(ctx context.Context, dir string) runtime.DirState {
+	state, _ := withinStatTime(ctx, func() runtime.DirState {
+		mount := mountTable().Find(resolveLinks(dir))
+		if notLocal.MatchString(mount.Type) || mount.Type == "tmpfs" || mount.Type == "ramfs" {
+			return runtime.DirState{}
+		}
+		return runtime.DirState{Disk: diskID(mount.Point), Empty: isEmptyDir(dir)}
+	})
+	return state
+}
+
+// isEmptyDir reports whether a directory is missing, or has at most the entry that mkfs creates.
+func isEmptyDir(dir string) bool {
+	file, err := os.OpenFile(dir, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a named pipe must not block
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	defer file.Close()
+
+	names, err := file.Readdirnames(2)
+	return errors.Is(err, io.EOF) || slices.Equal(names, []string{"lost+found"})
 }
 
 // mountTable returns the mount table of this process, which is empty on systems without one.

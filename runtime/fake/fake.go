@@ -63,10 +63,11 @@ type Driver struct {
 
 	mu         sync.Mutex // guards the fields up to history, and all containers
 	fault      error
-	shared     map[string]bool // paths whose data other machines have, too
-	mounts     map[string]bool // directories at which disks are mounted, or were
-	absent     map[string]bool // images that have to be pulled
-	starts     map[string]int  // how many containers an attempt has had
+	shared     map[string]bool             // paths whose data other machines have, too
+	mounts     map[string]bool             // directories at which disks are mounted, or were
+	dirs       map[string]runtime.DirState // see SetDir
+	absent     map[string]bool             // images that have to be pulled
+	starts     map[string]int              // how many containers an attempt has had
 	containers map[string]*container
 	volumes    map[string]runtime.Volume // named ones
 	history    []Entry
@@ -94,6 +95,7 @@ func New(node api.NodeID, cluster string) *Driver {
 		node: node, cluster: cluster,
 		shared: map[string]bool{}, absent: map[string]bool{}, starts: map[string]int{},
 		containers: map[string]*container{}, volumes: map[string]runtime.Volume{}, mounts: map[string]bool{},
+		dirs: map[string]runtime.DirState{},
 	}
 }
 

@@ -83,3 +83,25 @@ func (d *Driver) IsMounted(dir string) bool {
 	defer d.mu.Unlock()
 	return dir == "/" || d.mounts[dir]
 }
+
+// MountsBelow returns the directories below dir at which disks are mounted.
+func (d *Driver) MountsBelow(dir string) []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	isElsewhere := func(point string) bool { return !d.mounts[point] || !strings.HasPrefix(point, dir+"/") }
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.mounts)), isElsewhere)
+}
+
+// SetDir sets what InspectDir returns for a directory.
+func (d *Driver) SetDir(dir string, state runtime.DirState) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.dirs[dir] = state
+}
+
+// InspectDir returns what SetDir has set.
+func (d *Driver) InspectDir(_ context.Context, dir string) runtime.DirState {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.dirs[dir]
+}

@@ -481,3 +481,70 @@ func TestStartCheckIgnoresDisksRetiredBeforeUpgrade(t *testing.T) {
 		r.must("restart db")
 	})
 }
+
+func TestStartCheckNamesLastingRemedies(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.must("run --name a -v app:/downloads web")
+		r.run("run --name b -v app:/downloads web").Want(t, exit.Waiting, "with :ro", "--scratch /downloads")
+		r.must("update b --scratch /downloads")
+	})
+}
+
+func TestStartCheckNamesProjectOfDirectory(t *testing.T) {
+	dir := t.TempDir()
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		for _, step := range [][2]string{{"prod", ""}, {"prod", ""}, {"staging", dir + " on n0 has the data of prod"}} {
+			job := searchJob()
+			job.Labels = map[string]string{api.LabelProject: step[0]}
+			job.Volumes[0].Options = api.NamedVolume("", dir).Options
+			job.Constraints = []string{"node.hostname==n0"}
+			r.Did(r.Nodes[2].Agent.Put(t.Context(), job, api.WriteOptions{}))
+			r.awaitTask(job.Name, 0)
+			r.Pass(time.Minute)
+
+			task, err := r.Nodes[2].Agent.Task(t.Context(), job.Name+".0")
+			testkit.Must(t, err)
+			if got, want := task.OtherWriter, step[1]; !strings.Contains(got, want) || want == "" && got != "" {
+				t.Errorf("%s: got the warning %q, want %q", step[0], got, want)
+			}
+			r.must("rm " + job.Name)
+		}
+	})
+}
+
+func TestStartCheckAcceptsSuccessorsOfDisk(t *testing.T) {
+	retired := filepath.Join(t.TempDir(), "disk")
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		for _, point := range []string{"/mnt", retired} {
+			r.Nodes[0].Engine.Mount(point, true)
+			r.must("run --name reader -v " + point + ":/d:ro" + onFirstNode + "web")
+			r.must("rm reader")
+			r.Nodes[0].Engine.Mount(point, false)
+		}
+
+		r.Nodes[0].Engine.Mount("/mnt/data", true)
+		r.must("run --name nested -v /mnt/data/db:/d" + onFirstNode + "pg")
+		r.run("run --name beside -v /mnt/other:/d"+onFirstNode+"pg").Want(t, exit.Waiting, "nothing is mounted at /mnt")
+		testkit.Must(t, os.Symlink(t.TempDir(), retired))
+		r.must("run --name linked -v " + retired + ":/d" + onFirstNode + "pg")
+
+		r.reboot(func(n *peertest.Node) { n.Engine.Mount("/mnt/data", false) })
+		r.wantWait("nested", "nothing is mounted at /mnt/data")
+	})
+}
+
+func TestStartCheckReportsBlankDisk(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.Nodes[0].Engine.Mount("/mnt/disk", true)
+		r.Nodes[0].Engine.SetDir("/mnt/disk", runtime.DirState{Disk: "old"})
+		r.must("run --name db -v /mnt/disk:/d" + onFirstNode + "pg")
+		r.must("run -d --name backup --type batch -v /mnt/disk:/d" + onFirstNode + "tar")
+
+		r.reboot(func(n *peertest.Node) { n.Engine.SetDir("/mnt/disk", runtime.DirState{Disk: "new", Empty: true}) })
+		r.awaitTask("db", 0)
+		r.wantAlertOf("db")
+		if got := r.run("status").Out; !strings.Contains(got, "db.0 started without its data") || strings.Contains(got, "backup.0") {
+			t.Errorf("got\n%swant an alert for the service only", got)
+		}
+	})
+}

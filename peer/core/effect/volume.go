@@ -23,7 +23,8 @@ type FindMounts struct {
 	Driver string
 	Dirs   []string
 
-	At map[string]string // the mount point of each directory
+	At     map[string]string           // the mount point of each directory
+	States map[string]runtime.DirState // of the directories that are not on the root file system
 }
 
 // SaveMounts saves the result of [core.Mounts.Mounted] to the local disk. It records the file systems on which task data was seen.

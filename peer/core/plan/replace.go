@@ -93,7 +93,7 @@ func paceOf(w *world.World, job *record.Job, cause world.Cause) pace {
 	var p pace
 	for slot := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(slot))
-		if task == nil {
+		if task == nil || task.AwaitsTwin() {
 			continue
 		}
 

@@ -108,8 +108,10 @@ func (r *Reason) Kind() Kind {
 		return KindNotWanted
 	case SecondWriter:
 		return KindSecondWriter
-	case SharedData, SameProgram:
+	case SharedData, SameProgram, SecondServer:
 		return KindSharedData
+	case DataOfOthers:
+		return KindDataOfOthers
 	case WritersUnknown:
 		return KindWritersUnknown
 	case FirstPlacement:

@@ -16,6 +16,23 @@ const (
 	WriterDropsVolumes Code = "Docker deletes its anonymous volumes when it stops, unless you first run: docker create --volumes-from %s %s"
 )
 
+const (
+	volumePerSlot = "give each task its own volume, put {{.Task.Slot}} in the volume's name"
+	copiesOrSlots = "replicate the data to another node, use --copies; to " + volumePerSlot
+)
+
+// The warnings for a write after which several tasks write to the same data.
+const (
+	PlanServers     Code = "the tasks of job %s would run several database servers on the same files in %s, which would corrupt them"
+	PlanTwin        Code = "jobs %s and %s would run two database servers on the same files in %s, which would corrupt them"
+	PlanServersHint Code = "to " + copiesOrSlots
+
+	PlanSharedVolume    Code = "the tasks of job %s share the volume %s; this is safe only if the program can share its files"
+	PlanSharedDirectory Code = "the tasks of job %s that run on one node share %s; this is safe only if the program can share its files"
+	PlanSharedHint      Code = "to " + volumePerSlot
+	PlanWriterHint      Code = "if job %s only reads that data, mount it read-only; if the data is disposable, mark it as scratch"
+)
+
 // The findings of the check before a start.
 const (
 	StartAnyway Code = "%s. To start on this data anyway, run: orch move %s %s"
@@ -25,6 +42,16 @@ const (
 	SecondInstance Code = "job %s runs the same image and command on %s, and two instances of a database would corrupt it"
 	ReplaceRival   Code = "%s. To replace that job, run: orch stop %s"
 	SharerWaits    Code = "%s shares the data, and is waiting to start. To move without it, run: orch stop %s"
+
+	AdviseMount Code = "%s. If the task only reads that data, mount it with :ro; if the data is disposable, " +
+		"use --scratch %s (x-orch-scratch in a Compose file)"
+
+	SecondServer   Code = "task %s runs a database server on the same files in %s, and two servers would corrupt them"
+	AdviseCopies   Code = "%s. To " + copiesOrSlots
+	RemoveReplicas Code = "%s. To keep one server, run: orch scale %s 1"
+	TwinGoesFirst  Code = "task %s runs a database server on the same files in %s, and is started first"
+
+	DataOfOthers Code = "directory %s on %s has the data of %s; to keep the data separate, deploy from another path"
 
 	VolumeOfOthers Code = "volume %s on %s has the data of %s, and volume %[1]s on %[4]s has other data. " +
 		"To use the data on %[4]s, copy it to a volume with another name, and mount that"
@@ -37,6 +64,8 @@ const (
 
 	OnlyLeftover Code = "the current data of volume %s was removed, and %s has only an outdated version. " +
 		"To find the removed data, run: orch volume ls --deleted; to start with the outdated data, run: orch move %s %[2]s"
+	DiskReplaced Code = "%s started without its data: %s on %s was empty, and is on another disk than before. " +
+		"Mount the old disk or restore the data, before a backup of the empty directory replaces a good one"
 	BelowMissingDisk Code = "nothing is mounted at %s on %s. Mount the disk, or to use the directory without it, " +
 		"run there: mount --bind %[1]s %[1]s"
 )
@@ -53,5 +82,6 @@ const (
 	KindAwaitsWriter        = Kind(api.ReasonAwaitsWriter)
 	KindSecondWriter   Kind = "second_writer"
 	KindSharedData     Kind = "shared_data"
+	KindDataOfOthers   Kind = "data_of_others"
 	KindWritersUnknown Kind = "writers_unknown"
 )

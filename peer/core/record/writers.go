@@ -18,10 +18,15 @@ type Writers struct {
 	Overridable bool `json:"overridable,omitempty"`
 	// OtherData is the node whose unrecorded data causes that wait, or "".
 	OtherData api.NodeID `json:"other_data,omitempty"`
+	// ForTwin says that the attempt waits because a task of its job or project runs a database server on the same files.
+	ForTwin bool `json:"for_twin,omitempty"`
 }
 
+// AwaitsTwin reports whether the attempt waits as [Writers.ForTwin] says. The other task must not wait for it in turn.
+func (a *Assignment) AwaitsTwin() bool { return a.AwaitsOverride() && a.Writers.ForTwin }
+
 // AwaitsOverride reports whether the attempt waits because its node has evidence of other data, or
-// of another job that runs the same database.
+// of another task that runs the same database.
 func (a *Assignment) AwaitsOverride() bool { return a.AwaitsWriter() && a.Writers.Overridable }
 
 // SetWarning records a warning with its kind. Nil clears the warning.

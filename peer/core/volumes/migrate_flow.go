@@ -123,6 +123,9 @@ func (m *Manager) checkMigration(move action.Migrate, now time.Time) error {
 		if task == nil || !task.AwaitsWriter() {
 			continue
 		}
+		if anyRuns && task.AwaitsTwin() {
+			continue // it waits again on the target
+		}
 		if anyRuns && task.AwaitsOverride() {
 			return reason.New(reason.SharerWaits, key, key.Job).Err() // its own reason may advise stopping the running task
 		}

@@ -27,6 +27,8 @@ type Write struct {
 // checks has the checks of a write, in the order of their warnings.
 var checks = []func(Write) []api.Warning{
 	Write.dataEffects,
+	Write.replicasOnSameData,
+	Write.secondWriters,
 }
 
 // Of returns the warnings for a write. Old may be nil or removed.

@@ -257,8 +257,10 @@ func (l *Loop) updateGossip(c *core.Core, now time.Time) {
 // awards and every step of a flow, because these decisions depend on the mounts.
 func (l *Loop) update(f func(*core.Core)) {
 	unmounted := l.volumes.Unmounted()
+	nested := l.volumes.MountsBelow(unmounted)
 	l.state.Update(func(c *core.Core) {
 		c.Mounts.SetUnmounted(unmounted)
+		c.Mounts.SetNested(nested)
 		f(c)
 	})
 }

@@ -19,6 +19,8 @@ type Volumes interface {
 	NoteEngine(ctx context.Context, d runtime.VolumeDriver) error
 	// Unmounted returns the mount points of task data at which nothing is mounted, for [core.Mounts.SetUnmounted].
 	Unmounted() []string
+	// MountsBelow returns where file systems are mounted below the directories, for [core.Mounts.SetNested].
+	MountsBelow(dirs []string) []string
 
 	// Search asks the nodes for volumes that have no record.
 	Search(ctx context.Context, request core.SearchRequest, dry bool) policy.Search

@@ -3,6 +3,7 @@ package state
 // This file keeps requests and transfers from using a path on a disk that is not mounted.
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -21,17 +22,30 @@ func (s *State) MissingDisk(path string) string {
 	}
 
 	disks := Get(s, func(c *core.Core) policy.Disks { return c.Mounts.Disks() })
-	missing := disks.Missing(driver.IsMounted)
+	missing := disks.Missing(DiskPresence(driver))
 	if len(missing) == 0 {
 		return ""
 	}
 
-	for _, point := range []string{disks.Of(path), disks.Of(followLinks(path))} {
-		if slices.Contains(missing, point) {
+	target := followLinks(path)
+	for _, point := range []string{disks.Of(path), disks.Of(target)} {
+		if slices.Contains(missing, point) && !policy.IsOnNestedDisk(target, point, driver.MountsBelow(point)...) {
 			return point
 		}
 	}
 	return ""
+}
+
+// DiskPresence returns a function that reports whether tasks need not wait for the disk of a mount point. That is so if it
+// is mounted, or if a user has replaced the mount point with a symbolic link to the data's new place.
+func DiskPresence(driver runtime.MountDriver) func(point string) bool {
+	return func(point string) bool {
+		if driver.IsMounted(point) {
+			return true
+		}
+		_, err := os.Readlink(point)
+		return err == nil
+	}
 }
 
 // followLinks resolves the symbolic links in the part of a path that exists.

@@ -17,7 +17,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
-	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
+	"github.com/exitae337/orchestergo/peer/core/sharing"
+	"github.com/exitae337/orchestergo/peer/core/warnings"
 )
 
 // nodeQueryTimeout is how long all nodes together may take to list their docker compose containers, or to inspect a path.
@@ -44,7 +46,23 @@ func (dc *dataChecker) checkWriters(ctx context.Context, c console.Client) error
 			return err
 		}
 	}
+	dc.warnOfTwins(starting)
 	return dc.checkComposeWriters(ctx, c, starting)
+}
+
+// warnOfTwins warns of each pair of services that would run the same database server on the same files, if one of them starts.
+func (dc *dataChecker) warnOfTwins(starting []compose.Service) {
+	isStarting := func(s compose.Service) bool {
+		return slices.ContainsFunc(starting, func(other compose.Service) bool { return other.Name == s.Name })
+	}
+
+	for i, s := range dc.plan.Services {
+		for _, other := range dc.plan.Services[:i] {
+			if (isStarting(s) || isStarting(other)) && !onOtherNode(s.Job, other.Job) {
+				preview.Warn(dc.report, warnings.OfTwins(s.Job, other.Job))
+			}
+		}
+	}
 }
 
 // checkOrphanWriters fails if the service shares writable data with an orphan (a job that is no longer in the Compose
@@ -58,7 +76,7 @@ func (dc *dataChecker) checkOrphanWriters(s compose.Service) error {
 		}
 
 		orphan.Volumes = followLinks(orphan.Volumes)
-		data := s.Job.BothWrite(orphan)
+		data := sharing.Classify(s.Job, orphan).Data
 		if data == "" || onOtherNode(s.Job, orphan) {
 			continue
 		}
@@ -111,18 +129,18 @@ func (dc *dataChecker) isActiveInOtherProject(job api.Job) bool {
 // checkDuplicate detects a service that is deployed twice: a job of another project runs the same program on the same data.
 // That is normally a warning. It is an error if --node-directory is in use and the other job mounts host paths.
 func (dc *dataChecker) checkDuplicate(s compose.Service, other api.Job) error {
-	data := s.Job.BothWrite(other)
-	if data == "" || onOtherNode(s.Job, other) {
+	overlap := sharing.Classify(s.Job, other)
+	if overlap.Data == "" || onOtherNode(s.Job, other) {
 		return nil
 	}
 
 	// Different programs may share data on purpose, as a backup does with a database.
 	sameServiceName := other.Name == compose.JobName(other.Project(), s.Name)
-	if !sameServiceName && !runtime.SameRepository(other.Image, s.Job.Image) {
+	if !sameServiceName && !overlap.SameImage {
 		return nil
 	}
 
-	text := fmt.Sprintf("%s would write to %s at the same time as %s", s.Name, data, other.Name)
+	text := fmt.Sprintf("%s would write to %s at the same time as %s", s.Name, overlap.Data, other.Name)
 
 	// A node directory stays the same when a project is renamed, so there the clash is unlikely to be intended.
 	involvesNodeDir := dc.plan.hasNodeDir() || usesNodeDir(other)
@@ -246,12 +264,9 @@ func listComposeContainers(ctx context.Context, c console.Client, nodes []api.No
 // belongs to the same project or runs the same image. Unrelated programs are allowed to share the data.
 func (dc *dataChecker) checkComposeContainer(starting []compose.Service, other api.ComposeContainer, listing composeListing) error {
 	for _, s := range starting {
-		related := dc.isSameProject(other) || runtime.SameRepository(other.Image, s.Job.Image)
-		if !related {
-			continue
-		}
-		data := s.Job.BothWrite(api.Job{Volumes: other.Volumes})
-		if data == "" {
+		overlap := sharing.Classify(s.Job, api.Job{Image: other.Image, Volumes: other.Volumes})
+		related := dc.isSameProject(other) || overlap.SameImage
+		if overlap.Data == "" || !related {
 			continue
 		}
 
@@ -261,7 +276,7 @@ func (dc *dataChecker) checkComposeContainer(starting []compose.Service, other a
 		}
 		return api.Errorf(api.Invalid,
 			"%s cannot be deployed: %s would write to %s at the same time as the docker compose container %s, which %s on %s",
-			dc.plan.Project, s.Name, data, other.Name, state, listing.node.Name).
+			dc.plan.Project, s.Name, overlap.Data, other.Name, state, listing.node.Name).
 			WithHint("%s", dc.downHint(other, listing))
 	}
 	return nil

@@ -143,6 +143,9 @@ func (ch Changer) begin(ctx context.Context, c console.Client, change Change, na
 	}
 	ch.check(ctx, c, change, w, jobview.Accepted)
 	warnOfKeptImage(ch.report(), w.Written)
+	if ch.Detach { // otherwise the tasks report the same
+		preview.WarnOfSecondWriters(ch.report(), w.Job, w.Warnings)
+	}
 
 	w.job.Timeout = ch.Timeout.ForRollout(w.Job) + ch.timeToStop(w.before)
 	if w.restart == nil {

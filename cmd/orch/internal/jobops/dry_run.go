@@ -32,6 +32,7 @@ func (ch Changer) dryRun(ctx context.Context, change Change, names []string) err
 			if err != nil {
 				return fmt.Errorf("cannot %s %s: %w", change.Verb, name, err)
 			}
+			preview.WarnOfSecondWriters(ch.report(), w.Job, w.Job.Warnings)
 			if err := printPlan(ch.Session.Env, ch.Results, w.Job); err != nil {
 				return err
 			}

@@ -163,6 +163,7 @@ func (r *Run) submit(ctx context.Context, c console.Client, job api.Job) (w api.
 		w, err = c.Submit(ctx, job, api.WriteOptions{})
 		if err == nil {
 			r.write(job).Check(ctx, c, jobview.Accepted)
+			r.warnOfSecondWriters(w)
 		}
 		return w, nil, err
 	}
@@ -183,11 +184,19 @@ func (r *Run) submit(ctx context.Context, c console.Client, job api.Job) (w api.
 	if err == nil {
 		warnOfKeptImage(r.report(), w)
 		r.write(job, before.Job).Check(ctx, c, jobview.Accepted)
+		r.warnOfSecondWriters(w)
 	}
 
 	old = before.Templates()
 	delete(old, w.Job.Template)
 	return w, old, err
+}
+
+// warnOfSecondWriters prints the node's warnings, unless the command waits for the tasks, which report the same.
+func (r *Run) warnOfSecondWriters(w api.Written) {
+	if r.Detach {
+		preview.WarnOfSecondWriters(r.report(), w.Job, w.Warnings)
+	}
 }
 
 func (r *Run) nameTaken(err error, job api.Job) error {
@@ -211,6 +220,7 @@ func (r *Run) plan(ctx context.Context, job api.Job) error {
 			return fmt.Errorf("cannot plan %s: %w", job.Name, r.nameTaken(err, job))
 		}
 		r.write(job).Check(ctx, c, jobview.Accepted|jobview.Previewed)
+		preview.WarnOfSecondWriters(r.report(), job, planned.Warnings)
 
 		if err := printPlan(r.Session.Env, r.Results, planned); err != nil {
 			return err

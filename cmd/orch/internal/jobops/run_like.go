@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deployview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/peer/core/sharing"
 )
 
 // FindLike returns the named job without its hooks, for [Run.Like]. If the cluster has none of that name, it comes from the Compose file
@@ -160,13 +161,18 @@ func MayRun(j api.Job) bool {
 
 // writtenByBoth returns a volume or directory that the first tasks of both jobs write to and that is no scratch, or "".
 func writtenByBoth(a, b api.Job) string {
-	for _, v := range a.NamedVolumes(0) {
-		writes := func(o api.Volume) bool { return o.Source == v.Source && !o.ReadOnly }
-		if !v.ReadOnly && !slices.Contains(a.Scratch, v.Target) && slices.ContainsFunc(b.NamedVolumes(0), writes) {
-			return "volume " + v.Source
-		}
+	// Only the first job knows whether the data of a named volume is disposable.
+	b.Volumes = slices.Concat(sharing.Written(b), b.NamedVolumes(0))
+	b.Scratch = nil
+
+	overlap := sharing.Classify(sharing.Task(&a, 0), sharing.Task(&b, 0))
+	if !overlap.SameSource {
+		return ""
 	}
-	return firstCommon(a.Data(), b.Data())
+	if a.Mounts(overlap.Data) {
+		return "volume " + overlap.Data
+	}
+	return overlap.Data
 }
 
 // sharesData reports whether the same volume or directory binds the first tasks of both jobs.

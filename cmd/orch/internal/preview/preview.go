@@ -34,6 +34,7 @@ func Check(ctx context.Context, report output.Reporter, c console.Client, f Flag
 	var messages []output.Message
 	for _, w := range writes {
 		WarnOfScaleDown(ctx, output.Collect(&messages), c, w.Old, w.Job)
+		WarnOfSharedData(output.Collect(&messages), w.Old, w.Job)
 
 		specified := hasData(w.Job) || hasData(w.Old)
 		mayHaveAnonymous := w.Old.Name != "" && w.Old.Image != ""

@@ -1,12 +1,14 @@
 package policy
 
-// This file decides which host paths are on a disk that is not mounted.
+// This file decides which host paths are on a disk that is not mounted, or that was replaced.
 
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // RootDisk is the mount point of the root file system, which is never missing.
@@ -58,6 +60,35 @@ func (d Disks) Without(point string) Disks {
 func (d Disks) Missing(isMounted func(point string) bool) []string {
 	points := slices.Compact(slices.Sorted(maps.Values(d)))
 	return slices.DeleteFunc(points, func(point string) bool { return point == RootDisk || isMounted(point) })
+}
+
+// IsOnNestedDisk reports whether a path is on one of the mounted file systems, and that is mounted below the given point.
+// The path is then complete without the disk of that point.
+func IsOnNestedDisk(path, point string, mounted ...string) bool {
+	return slices.ContainsFunc(mounted, func(nested string) bool {
+		return nested != point && isWithin(nested, point) && isWithin(path, nested)
+	})
+}
+
+// DiskUse is what a node remembers about the disk with one directory of a task.
+type DiskUse struct {
+	ID string `json:"id"` // see [runtime.DirState.Disk]
+
+	// Replaced is the ID of the disk that the task had before it found the directory empty on another one, or "".
+	Replaced   string    `json:"replaced,omitempty"`
+	ReplacedAt time.Time `json:"replaced_at,omitzero"`
+}
+
+// After returns what to remember once the task has found its directory in the given state. Files on another disk are taken
+// for a copy of the data.
+func (u DiskUse) After(found runtime.DirState, now time.Time) DiskUse {
+	if found.Disk == "" || found.Disk == u.ID {
+		return u
+	}
+	if u.ID == "" || found.Disk == u.Replaced || !found.Empty {
+		return DiskUse{ID: found.Disk}
+	}
+	return DiskUse{ID: found.Disk, Replaced: u.ID, ReplacedAt: now}
 }
 
 // HostDirs returns the host paths with data that a task reads or writes, including scratch mounts.

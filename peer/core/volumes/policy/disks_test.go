@@ -2,8 +2,10 @@ package policy_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 func TestDiskOfPath(t *testing.T) {
@@ -29,6 +31,38 @@ func TestDiskOfPath(t *testing.T) {
 	} {
 		if got := tt.disks.Of(tt.path); got != tt.want {
 			t.Errorf("%v: got the disk %q for %q, want %q", tt.disks, got, tt.path, tt.want)
+		}
+	}
+}
+
+func TestNestedDisk(t *testing.T) {
+	for path, want := range map[string]bool{"/mnt/data": true, "/mnt/data/db": true, "/mnt": false, "/mnt/database": false} {
+		if got := policy.IsOnNestedDisk(path, "/mnt", "/", "/mnt", "/mnt/data"); got != want {
+			t.Errorf("%s: got %t, want %t", path, got, want)
+		}
+	}
+}
+
+func TestDiskUse(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	old := policy.DiskUse{ID: "old"}
+	replaced := policy.DiskUse{ID: "new", Replaced: "old", ReplacedAt: now}
+
+	for name, tt := range map[string]struct {
+		before policy.DiskUse
+		found  runtime.DirState
+		want   policy.DiskUse
+	}{
+		"first start":       {policy.DiskUse{}, runtime.DirState{Disk: "old", Empty: true}, old},
+		"emptied":           {old, runtime.DirState{Disk: "old", Empty: true}, old},
+		"unknown disk":      {old, runtime.DirState{Empty: true}, old},
+		"copied":            {old, runtime.DirState{Disk: "new"}, policy.DiskUse{ID: "new"}},
+		"blank disk":        {old, runtime.DirState{Disk: "new", Empty: true}, replaced},
+		"restart on it":     {replaced, runtime.DirState{Disk: "new"}, replaced},
+		"old disk has come": {replaced, runtime.DirState{Disk: "old", Empty: true}, old},
+	} {
+		if got := tt.before.After(tt.found, now); got != tt.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, tt.want)
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/sharing"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/runtime"
 )
 
 // A Sharer is a service that writes to the same data as a task of another job.
@@ -26,9 +26,9 @@ type Sharer struct {
 func (s Sharer) IsRival() bool { return s.SameProgram && s.OtherProject }
 
 // Pair identifies the sharing of the data with the given job, whichever of the two starts first.
-func (s Sharer) Pair(job string) string {
-	return min(job, s.Job) + " " + max(job, s.Job) + " " + s.Data
-}
+func (s Sharer) Pair(job string) string { return pairOf(job, s.Job, s.Data) }
+
+func pairOf(a, b, data string) string { return min(a, b) + " " + max(a, b) + " " + data }
 
 // Sharers lists the running services that write to the data of a task on this node, sorted by job.
 // Of several new services that start at once, only those count that have passed their check.
@@ -38,6 +38,30 @@ func Sharers(w *world.World, spec *api.Job, slot int, hasPassed func(*record.Ass
 		return nil
 	}
 
+	own := sharing.Task(spec, slot)
+	for _, job := range ServicesThatMayWrite(w, mounts) {
+		name := job.Spec.Name
+		if name == spec.Name {
+			continue
+		}
+
+		sharer := Sharer{Job: name, OtherProject: OwnerOf(spec) != OwnerOf(&job.Spec)}
+		for _, task := range w.Index.Slots.Get(name) {
+			if isServing(job, task, hasPassed) {
+				other := *job.SpecOfTask(task)
+				other.Volumes = mountsHere(w, job, task)
+				sharer.add(sharing.Classify(own, other))
+			}
+		}
+		if sharer.Data != "" {
+			all = append(all, sharer)
+		}
+	}
+	return all
+}
+
+// ServicesThatMayWrite returns the services whose tasks may write to one of the mounts, sorted by name.
+func ServicesThatMayWrite(w *world.World, mounts []api.Volume) (jobs []*record.Job) {
 	// The task of a removed job may still be stopping, and a job has no unfinished task between two attempts.
 	names := slices.Collect(w.Index.UnfinishedJobs())
 	for _, mount := range mounts {
@@ -46,22 +70,11 @@ func Sharers(w *world.World, spec *api.Job, slot int, hasPassed func(*record.Ass
 	slices.Sort(names)
 
 	for _, name := range slices.Compact(names) {
-		job := w.Index.Job(name)
-		if job == nil || name == spec.Name || !isService(&job.Spec) || len(job.Spec.Volumes) == 0 {
-			continue
-		}
-
-		sharer := Sharer{Job: name, OtherProject: OwnerOf(spec) != OwnerOf(&job.Spec)}
-		for _, task := range w.Index.Slots.Get(name) {
-			if isServing(job, task, hasPassed) {
-				sharer.compare(spec, mounts, job.SpecOfTask(task), mountsHere(w, job, task))
-			}
-		}
-		if sharer.Data != "" {
-			all = append(all, sharer)
+		if job := w.Index.Job(name); job != nil && isService(&job.Spec) && len(job.Spec.Volumes) > 0 {
+			jobs = append(jobs, job)
 		}
 	}
-	return all
+	return jobs
 }
 
 // OwnerOf returns a job's project. A job outside all projects is a project of its own.
@@ -99,36 +112,35 @@ func mountsHere(w *world.World, job *record.Job, task *record.Assignment) []api.
 	})
 }
 
-// logDir holds no database, and separate instances of a program often share it.
-const logDir = "/var/log"
-
-// compare notes in the sharer what the mounts of two tasks have in common.
-func (s *Sharer) compare(spec *api.Job, mounts []api.Volume, other *api.Job, otherMounts []api.Volume) {
-	shared := api.Job{Volumes: mounts}.BothWrite(api.Job{Volumes: otherMounts})
-	if shared == "" || s.SameProgram {
-		return
-	}
-	s.Data = max(s.Data, shared) // whatever the order of the tasks
-
-	sameCommand := slices.Equal(spec.Command, other.Command) && slices.Equal(spec.Entrypoint, other.Entrypoint)
-	if !sameCommand || !runtime.SameRepository(spec.Image, other.Image) {
+// add notes in the sharer what one of its tasks has in common with the other task.
+func (s *Sharer) add(overlap sharing.Overlap) {
+	if s.SameProgram {
 		return
 	}
 
-	// The smallest match names the data, so that both jobs arrive at the same name.
-	var matches []string
-	for _, a := range mounts {
-		for _, b := range otherMounts {
-			sameSource := a.Source == b.Source || cmp.Or(a.Directory(), a.Source) == cmp.Or(b.Directory(), b.Source)
-			if sameSource && a.Target == b.Target && !isWithin(a.Target, logDir) {
-				matches = append(matches, min(a.Source, b.Source))
-			}
-		}
-	}
-	if len(matches) > 0 {
-		s.Data = slices.Min(matches)
+	s.Data = max(s.Data, overlap.Data) // whatever the order of the tasks
+	if overlap.SameProgram {
+		s.Data = overlap.Data
 		s.SameProgram = true
 	}
+}
+
+// Explain says why a task waits for a rival, and how its mount could do without the wait.
+func (s Sharer) Explain(spec *api.Job, slot int) *reason.Reason {
+	why := reason.New(reason.SecondInstance, s.Job, s.Data)
+	task := sharing.Task(spec, slot)
+	if _, isDatabase := sharing.DatabaseOf(task); isDatabase {
+		return why
+	}
+
+	// The rival may name the data in another way, by the volume instead of its directory.
+	target := "PATH"
+	for _, mount := range sharing.Written(task) {
+		if mount.Source == s.Data || mount.Directory() == s.Data {
+			target = mount.Target
+		}
+	}
+	return reason.New(reason.AdviseMount, why, target)
 }
 
 // WarnOfSharers returns the warning for a task that runs beside the sharers, or nil. Different

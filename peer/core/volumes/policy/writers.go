@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/sharing"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -16,14 +17,11 @@ import (
 // legitimate, and must not keep a service from restarting.
 
 // WrittenMounts returns the volumes and directories to which a task writes persistent data.
-func WrittenMounts(spec *api.Job, slot int) (mounts []api.Volume) {
-	for _, mount := range spec.Volumes {
-		alone := api.Job{Volumes: []api.Volume{mount}, Scratch: spec.Scratch}
-		if alone.Writes() {
-			mounts = append(mounts, mount.For(slot))
-		}
+func WrittenMounts(spec *api.Job, slot int) []api.Volume {
+	if len(spec.Volumes) == 0 {
+		return nil
 	}
-	return mounts
+	return sharing.Written(sharing.Task(spec, slot))
 }
 
 // isService reports whether the job is neither a batch job nor a one-off command.
@@ -65,6 +63,7 @@ type WriterSearch struct {
 	Writers []runtime.ForeignWriter
 	Err     error    // why the writers are unknown
 	Sharers []Sharer // the writers that orch did start
+	Twins   []Twin   // those among them that run the same database in the task's project
 }
 
 // WhyWait returns why a cold start (see [IsColdStart]) has to wait, or nil.
@@ -93,13 +92,18 @@ func (s WriterSearch) Warning(spec *api.Job) *reason.Reason {
 			return reason.New(reason.OtherWriter, writer.Name, s.Node, writer.Data)
 		}
 	}
+	for _, twin := range s.Twins {
+		if twin.Task.Job == spec.Name {
+			return reason.New(reason.SecondServer, twin.Task, twin.Data)
+		}
+	}
 	return WarnOfSharers(spec, s.Sharers)
 }
 
 // describeDuplicate names the first writer that runs the job's image, says what stopping it would
 // leave behind or delete, and gives the command. It returns nil if there is no such writer.
 func (s WriterSearch) describeDuplicate(spec *api.Job) *reason.Reason {
-	i := slices.IndexFunc(s.Writers, func(writer runtime.ForeignWriter) bool { return writer.Runs(spec.Image) })
+	i := slices.IndexFunc(s.Writers, func(writer runtime.ForeignWriter) bool { return sharing.OfContainer(*spec, writer).SameImage })
 	if i < 0 {
 		return nil
 	}

@@ -1,0 +1,265 @@
+package commands_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/peer"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/peer/peertest"
+	"github.com/exitae337/orchestergo/runtime/fake"
+)
+
+// These tests cover tasks of one job or project that write to the same data.
+
+const (
+	postgresOnApp = " -v app:/var/lib/postgresql/data postgres:17"
+	serversText   = "several database servers on the same files in app"
+	twinsFile     = `name: shop
+services:
+  a: {image: 'postgres:17', volumes: ['data:/var/lib/postgresql/data']}
+  b: {image: 'postgres:17', volumes: ['data:/var/lib/postgresql/data']}
+volumes: {data: {name: app}}`
+)
+
+// wantRunning waits until exactly these tasks run, each written as ID@node, and checks that this stays so.
+func (r *volumeRig) wantRunning(want ...string) {
+	r.T.Helper()
+	compare := func() string {
+		tasks, err := r.Nodes[2].Agent.Tasks(r.T.Context(), api.TaskFilter{})
+		var got []string
+		for _, task := range tasks {
+			if task.State == api.Running {
+				got = append(got, task.ID+"@"+task.NodeName)
+			}
+		}
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
+			return fmt.Sprintf("got %q running (%v), want %q\n%s", got, err, want, r.run("ps --no-trunc").Out)
+		}
+		return ""
+	}
+
+	r.Within(4*time.Minute, "the tasks run", func() string {
+		r.Pass(2 * time.Second)
+		return compare()
+	})
+	r.Pass(20 * time.Second)
+	if difference := compare(); difference != "" {
+		r.T.Fatal(difference)
+	}
+}
+
+// wantOnlyFirstSlot checks that no task of another slot has ever started.
+func (r *volumeRig) wantOnlyFirstSlot() {
+	r.T.Helper()
+	for _, entry := range r.History() {
+		if entry.Event == fake.Starting && entry.Labels.Slot != 0 {
+			r.T.Errorf("got %+v, want only the first slot to start", entry)
+		}
+	}
+}
+
+// wantNewAttempt runs a command, and checks that it has replaced the running task pg.0.
+func (r *volumeRig) wantNewAttempt(command string) {
+	r.T.Helper()
+	since := r.Now()
+	r.run(command).Want(r.T, exit.Waiting)
+	r.wantRunning("pg.0@n0")
+	r.WantStarts(since, 1, command)
+}
+
+func TestReplicaOfDatabaseWaits(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.must("volume create app --node n0")
+		r.must("run --name pg" + postgresOnApp)
+		got := r.run("scale pg 2").Want(t, exit.Waiting, "task pg.0 runs a database server", "--copies", "{{.Task.Slot}}", "orch scale pg 1")
+		if n := strings.Count(got.Err, serversText); n != 1 {
+			t.Errorf("got\n%swant one warning", got.Err)
+		}
+		r.wantAlertOf("pg")
+
+		r.wantNewAttempt("restart pg")
+		r.wantNewAttempt("update pg -e A=1")
+		r.wantNewAttempt("update pg -v more:/more")
+		r.wantNewAttempt("rollback pg")
+		r.must("stop pg")
+		r.wantNewAttempt("restart pg")
+		r.reboot(func(*peertest.Node) {})
+		r.wantRunning("pg.0@n0")
+
+		r.must("node cordon n2")
+		r.run("node drain n0")
+		r.wantRunning("pg.0@n1")
+
+		since := r.Now()
+		r.must("scale pg 1")
+		r.wantRunning("pg.0@n1")
+		r.WantStarts(since, 0, "scaling down")
+		r.wantOnlyFirstSlot()
+	})
+}
+
+func TestReplicaOfDatabaseDoesNotBlockFailover(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.must("volume create app --node n0")
+		r.write(0, "app", "first")
+		r.must("node cordon n2")
+		r.must("run -d --name pg --replicas 3 --copies 1 --copy-every 10s --failover-after 1m"+postgresOnApp, serversText)
+		r.wantRunning("pg.0@n0")
+		r.wantCopies("app", "n1")
+
+		r.Crash(r.Nodes[0])
+		r.wantRunning("pg.0@n1")
+		r.wantOnlyFirstSlot()
+	})
+}
+
+func TestReplicaOfDatabaseLeavesCapacityForUpdate(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		nodes, err := r.Nodes[2].Agent.Nodes(t.Context())
+		testkit.Must(t, err)
+		tenth := nodes[0].Capacity.Memory / 10
+
+		r.must("volume create app --node n0")
+		r.must(fmt.Sprintf("run -d --name pg --replicas 2 --reserve-memory %d%s", 4*tenth, postgresOnApp))
+		r.wantRunning("pg.0@n0")
+		r.wantNewAttempt(fmt.Sprintf("update pg --reserve-memory %d -e A=1", 8*tenth))
+		r.wantOnlyFirstSlot()
+	})
+}
+
+func TestIdenticalDatabaseServiceWaits(t *testing.T) {
+	shop := "compose -f " + clitest.Save(t, twinsFile) + " "
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.must("volume create app --node n0")
+		r.run(shop+"up -d --wait").Want(t, exit.Waiting, "two database servers on the same files in app", "--copies")
+
+		first, second := "shop-a", "shop-b"
+		if task, _ := r.Nodes[2].Agent.Task(t.Context(), "shop-b.0"); task.State == api.Running {
+			first, second = second, first
+		}
+		r.wantRunning(first + ".0@n0")
+		r.must("restart " + first)
+		r.must("update " + first + " -e A=1")
+		r.must("move " + first + ".0 n1")
+		r.wantRunning(first + ".0@n1")
+
+		r.must("stop " + first)
+		r.wantRunning(second + ".0@n1")
+	})
+}
+
+func TestReplicasOfDatabaseThatRanTogetherDoNotWait(t *testing.T) {
+	for name, stopsFirst := range map[string]bool{"running": false, "stopped": true} {
+		withSearch(t, name, func(t *testing.T, r searchRig) {
+			// The bug makes the nodes start both tasks, as 0.8.0 does. That release also remembers no pairs.
+			r.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = planted.IgnoresRivals })
+			r.Pass(10 * time.Second)
+			r.must("volume create app --node n0")
+			r.must("run --name pg --replicas 2" + postgresOnApp)
+			if stopsFirst {
+				r.must("stop pg")
+			}
+			testkit.Must(t, os.Remove(filepath.Join(r.Nodes[0].DataDir, identity.Mounts)))
+			r.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = 0 })
+			r.Pass(10 * time.Second)
+
+			if stopsFirst {
+				r.must("restart pg")
+			}
+			r.must("rm pg")
+			r.must("run --name pg --replicas 2" + postgresOnApp)
+			r.run("scale pg 3").Want(t, exit.Waiting)
+			r.wantRunning("pg.0@n0", "pg.1@n0")
+			r.must("move pg.2 n0")
+			r.wantRunning("pg.0@n0", "pg.1@n0", "pg.2@n0")
+		})
+	}
+}
+
+func TestReplicasThatShareOtherDataDoNotWait(t *testing.T) {
+	const own = "-v own-{{.Task.Slot}}:/var/lib/postgresql/data "
+	jobs := []struct{ name, flags, warning string }{
+		{"web", "-v uploads:/uploads wordpress", "share the volume uploads"},
+		{"dump", "-v dumps:/var/lib/postgresql/data postgres:17 pg_dump postgres", "share the volume dumps"},
+		{"shards", own + "-v sockets:/var/run/postgresql postgres:17", "share the volume sockets"},
+		{"spread", "--max-per-node 1 -v /srv/pg:/var/lib/postgresql/data postgres:17", ""},
+	}
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		for _, job := range jobs {
+			printed := r.must("run --name " + job.name + " " + job.flags).Err
+			printed += r.must("scale "+job.name+" 2", job.warning).Err
+			printed += r.must("scale " + job.name + " 3").Err
+			printed += r.must("update " + job.name + " -e A=1").Err
+			if got, want := strings.Count(printed, "can share its files"), min(1, len(job.warning)); got != want {
+				t.Errorf("%s: got\n%swant %d warnings", job.name, printed, want)
+			}
+		}
+		r.must("run --name global --type global -v global:/var/lib/postgresql/data postgres:17")
+	})
+}
+
+func TestWarningsOfSharedData(t *testing.T) {
+	spec := func(name, project, image, volume string, replicas int) api.Job {
+		job := api.NewJob()
+		job.Name, job.Image, job.Replicas = name, image, replicas
+		job.Labels = map[string]string{api.LabelProject: project}
+		job.Volumes = []api.Volume{{Type: "volume", Source: volume, Target: "/var/lib/postgresql/data"}}
+		return job
+	}
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		client := r.Nodes[2].Agent
+		r.Did(client.Put(t.Context(), spec("pg", "shop", "postgres", "app", 1), api.WriteOptions{}))
+		r.Pass(10 * time.Second)
+
+		for _, tt := range []struct {
+			job  api.Job
+			want api.WarningCode
+			text string
+		}{
+			{spec("replicas", "shop", "postgres", "a", 2), api.WarnSecondWriter, "several database servers on the same files in a"},
+			{spec("uploads", "shop", "web", "b", 3), api.WarnSharedData, "share the volume b"},
+			{spec("slots", "shop", "postgres", "c-{{.Task.Slot}}", 2), "", ""},
+			{spec("backup", "shop", "tar", "app", 1), "", ""},
+			{spec("twin", "shop", "postgres", "app", 1), api.WarnSecondWriter, "jobs twin and pg would run two database servers"},
+			{spec("rival", "news", "postgres", "app", 1), api.WarnSecondWriter, "job pg runs the same image and command on app"},
+			{spec("stranger", "news", "web", "app", 1), api.WarnSecondWriter, "job pg can also write to app"},
+		} {
+			job, mount := tt.job, tt.job.Volumes[0]
+			line := fmt.Sprintf("--name %s --replicas %d --label orch.project=%s -v %s:%s %s",
+				job.Name, job.Replicas, job.Project(), mount.Source, mount.Target, job.Image)
+			printed := r.must("run --dry-run "+line).Err + r.must("run -d "+line).Err
+			if tt.text != "" && strings.Count(printed, tt.text) != 2 {
+				t.Errorf("%s: got\n%swant %q once from each command", job.Name, printed, tt.text)
+			}
+			r.must("rm " + job.Name)
+
+			planned, err := client.Plan(t.Context(), job, true, api.WriteOptions{})
+			testkit.Must(t, err)
+			written, err := client.Put(t.Context(), job, api.WriteOptions{})
+			testkit.Must(t, err)
+			for _, got := range [][]api.Warning{planned.Warnings, written.Warnings} {
+				if len(got) != min(1, len(tt.want)) || len(got) == 1 && (got[0].Code != tt.want || !strings.Contains(got[0].Detail, tt.text)) {
+					t.Errorf("%s: got %+v, want %q with %q", job.Name, got, tt.want, tt.text)
+				}
+			}
+			r.must("rm " + job.Name)
+		}
+
+		scaled, err := client.Scale(t.Context(), "pg", 2, api.WriteOptions{})
+		if err != nil || len(scaled.Warnings) != 1 || scaled.Warnings[0].Subject != "app" {
+			t.Errorf("got %+v (%v) for a second task, want a warning about app", scaled.Warnings, err)
+		}
+	})
+}

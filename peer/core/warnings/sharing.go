@@ -1,0 +1,124 @@
+package warnings
+
+// This file warns of a write after which several tasks write to the same data. Whether one of them has to wait is decided by
+// its node; see [policy.Twins] and [policy.Sharers].
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/sharing"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
+)
+
+func (w Write) replicasOnSameData() []api.Warning {
+	if w.Next.Removed {
+		return nil
+	}
+	if w.Old == nil {
+		return OfReplicas(api.Job{}, w.Next.Spec)
+	}
+	return OfReplicas(w.Old.Spec, w.Next.Spec)
+}
+
+// OfReplicas warns if a change makes the tasks of a service share data, or adds a database server to the same files. Old is zero
+// for a new job.
+func OfReplicas(old, next api.Job) []api.Warning {
+	before, after := overlapOfReplicas(old), overlapOfReplicas(next)
+	if after.Database != "" && (after.Database != before.Database || next.MaxTasks() > old.MaxTasks()) {
+		detail := reason.New(reason.PlanServers, next.Name, after.Database)
+		return sharingWarning(api.WarnSecondWriter, after.Database, detail, reason.New(reason.PlanServersHint))
+	}
+	if after.Data == "" || before.Data != "" {
+		return nil
+	}
+
+	code := reason.PlanSharedDirectory
+	if next.Mounts(after.Data) {
+		code = reason.PlanSharedVolume
+	}
+	return sharingWarning(api.WarnSharedData, after.Data, reason.New(code, next.Name, after.Data), reason.New(reason.PlanSharedHint))
+}
+
+// overlapOfReplicas classifies the data that two tasks of a service have in common.
+func overlapOfReplicas(spec api.Job) sharing.Overlap {
+	if spec.Type != api.ServiceJob || spec.MaxTasks() < 2 || !spec.Writes() {
+		return sharing.Overlap{}
+	}
+
+	// Each host has its own directories.
+	if spec.MaxPerNode == 1 {
+		spec.Volumes = slices.DeleteFunc(slices.Clone(spec.Volumes), api.Volume.OfNode)
+	}
+	return sharing.Classify(sharing.Task(&spec, 0), sharing.Task(&spec, 1))
+}
+
+// OfTwins warns if two services of one project are identical database servers on the same files.
+func OfTwins(job, other api.Job) []api.Warning {
+	isService := func(spec api.Job) bool { return spec.Type != api.BatchJob && spec.Replicas > 0 }
+	overlap := sharing.Classify(job, other)
+	if !overlap.IsTwin() || !isService(job) || !isService(other) {
+		return nil
+	}
+
+	detail := reason.New(reason.PlanTwin, job.Name, other.Name, overlap.Database)
+	return sharingWarning(api.WarnSecondWriter, overlap.Database, detail, reason.New(reason.PlanServersHint))
+}
+
+// secondWriters warns of the services of other jobs beside which the job's tasks would wait, or run with a warning.
+func (w Write) secondWriters() (warnings []api.Warning) {
+	next := &w.Next.Spec
+	keepsWriting := w.Old != nil && w.Old.ShouldRun() && reflect.DeepEqual(sharing.Written(w.Old.Spec), sharing.Written(*next))
+	if keepsWriting || !w.Next.ShouldRun() || !next.Writes() {
+		return nil
+	}
+
+	for _, other := range policy.ServicesThatMayWrite(w.World(), policy.WrittenMounts(next, 0)) {
+		if other.Spec.Name == next.Name || !other.ShouldRun() {
+			continue
+		}
+		overlap := sharing.Classify(*next, other.Spec)
+		if overlap.Data == "" || !w.mayMeet(other, overlap.Data) {
+			continue
+		}
+
+		// Only in the job's own project may a warning depend on the other job's variables.
+		otherProject := policy.OwnerOf(next) != policy.OwnerOf(&other.Spec)
+		if twins := OfTwins(*next, other.Spec); twins != nil && !otherProject {
+			warnings = append(warnings, twins...)
+			continue
+		}
+
+		sharer := policy.Sharer{Job: other.Spec.Name, Data: overlap.Data, SameProgram: overlap.SameProgram, OtherProject: otherProject}
+		if why := policy.WarnOfSharers(next, []policy.Sharer{sharer}); why != nil {
+			hint := reason.New(reason.PlanWriterHint, next.Name)
+			warnings = append(warnings, sharingWarning(api.WarnSecondWriter, overlap.Data, why, hint)...)
+		}
+	}
+	return warnings
+}
+
+// mayMeet reports whether the name of a volume or directory may mean the same data to the written job and to the other one.
+func (w Write) mayMeet(other *record.Job, data string) bool {
+	isVolume := w.Next.Spec.Mounts(data) && other.Spec.Mounts(data)
+	if isVolume {
+		return true
+	}
+
+	// Each host has its own directories.
+	view := w.World()
+	for slot := range view.DesiredSlots(other) {
+		task := view.AssignmentOf(other.Slot(slot))
+		if task == nil || view.IsSuitable(view.Node(task.Owner()), w.Next, w.Next.Slot(0)) {
+			return true
+		}
+	}
+	return false
+}
+
+func sharingWarning(code api.WarningCode, data string, detail, hint *reason.Reason) []api.Warning {
+	return []api.Warning{{Code: code, Subject: data, Detail: detail.String(), Hint: hint.String()}}
+}
