@@ -284,6 +284,11 @@ func (l *Ledger) isContainerBusy(key record.SlotKey, id string) bool {
 	return isStopping || l.busy[key] != nil
 }
 
+// hasOtherWork reports whether more than one operation is working on the slot.
+func (l *Ledger) hasOtherWork(key record.SlotKey) bool {
+	return l.busy[key] != nil && l.busy[key].count > 1
+}
+
 // busySlots returns a new set of the slots on whose containers flows are working.
 func (l *Ledger) busySlots() map[record.SlotKey]bool {
 	slots := l.blockedSlots()

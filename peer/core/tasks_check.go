@@ -143,7 +143,7 @@ func (f *taskFlow) checkDoubts(job *record.Job, attempt *record.Assignment) erro
 	// No effect may come between this step and the pass, or two new services could both miss the other.
 	if isFirstStart && attempt.YieldsToWriters() {
 		found.add(f.describeRival(&job.Spec, found))
-		if err := f.checkTwins(&job.Spec, &found); err != nil {
+		if err := f.checkTwins(&job.Spec, attempt, &found); err != nil {
 			return err
 		}
 	}

@@ -43,14 +43,18 @@ func (m *Mounts) awaitedTwin(w *world.World, spec *api.Job, key record.SlotKey) 
 
 // checkTwins adds to the doubt the twin that the task has to wait for. It returns an [action.ElsewhereError] if the task
 // has to give up its slot, so that its reservation does not block the twin's update.
-func (f *taskFlow) checkTwins(spec *api.Job, found *doubt) error {
+func (f *taskFlow) checkTwins(spec *api.Job, attempt *record.Assignment, found *doubt) error {
 	key := f.start.Key
+	if attempt.AwaitsTwin() && f.tasks.ledger.hasOtherWork(key) {
+		return errMustWait // a migration has locked the slot, and is stopping the twin
+	}
+
 	w := f.tasks.view(f.Now)
 	twin := f.tasks.mounts.awaitedTwin(w, spec, key)
 	if twin == nil {
 		return nil
 	}
-	if twin.AwaitsUpdate(w) && f.tasks.index.Slot(key).AwaitsOverride() {
+	if twin.AwaitsUpdate(w) && attempt.AwaitsOverride() {
 		return action.ElsewhereError{Why: reason.New(reason.TwinGoesFirst, twin.Task, twin.Data)}
 	}
 

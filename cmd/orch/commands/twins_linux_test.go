@@ -91,7 +91,7 @@ func TestReplicaOfDatabaseWaits(t *testing.T) {
 
 		r.wantNewAttempt("restart pg")
 		r.wantNewAttempt("update pg -e A=1")
-		r.wantNewAttempt("update pg -v more:/more")
+		r.wantNewAttempt("update pg -v more:/more -v app:/var/lib/postgresql/data")
 		r.wantNewAttempt("rollback pg")
 		r.must("stop pg")
 		r.wantNewAttempt("restart pg")
@@ -164,7 +164,9 @@ func TestReplicasOfDatabaseThatRanTogetherDoNotWait(t *testing.T) {
 	for name, stopsFirst := range map[string]bool{"running": false, "stopped": true} {
 		withSearch(t, name, func(t *testing.T, r searchRig) {
 			// The bug makes the nodes start both tasks, as 0.8.0 does. That release also remembers no pairs.
-			r.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = planted.IgnoresRivals })
+			bug := planted.IgnoresRivals
+			r.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = bug })
+			r.connect()
 			r.Pass(10 * time.Second)
 			r.must("volume create app --node n0")
 			r.must("run --name pg --replicas 2" + postgresOnApp)
@@ -172,7 +174,9 @@ func TestReplicasOfDatabaseThatRanTogetherDoNotWait(t *testing.T) {
 				r.must("stop pg")
 			}
 			testkit.Must(t, os.Remove(filepath.Join(r.Nodes[0].DataDir, identity.Mounts)))
-			r.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = 0 })
+			bug = 0
+			r.Restart(r.Nodes...)
+			r.connect()
 			r.Pass(10 * time.Second)
 
 			if stopsFirst {
@@ -228,8 +232,8 @@ func TestWarningsOfSharedData(t *testing.T) {
 			want api.WarningCode
 			text string
 		}{
-			{spec("replicas", "shop", "postgres", "a", 2), api.WarnSecondWriter, "several database servers on the same files in a"},
-			{spec("uploads", "shop", "web", "b", 3), api.WarnSharedData, "share the volume b"},
+			{spec("replicas", "shop", "postgres", "va", 2), api.WarnSecondWriter, "several database servers on the same files in va"},
+			{spec("uploads", "shop", "web", "vb", 3), api.WarnSharedData, "share the volume vb"},
 			{spec("slots", "shop", "postgres", "c-{{.Task.Slot}}", 2), "", ""},
 			{spec("backup", "shop", "tar", "app", 1), "", ""},
 			{spec("twin", "shop", "postgres", "app", 1), api.WarnSecondWriter, "jobs twin and pg would run two database servers"},
