@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/peertest"
+	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
 
@@ -99,13 +100,39 @@ func TestReplicaOfDatabaseWaits(t *testing.T) {
 		r.wantRunning("pg.0@n0")
 
 		r.must("node cordon n2")
-		r.run("node drain n0")
+		r.must("node drain n0")
 		r.wantRunning("pg.0@n1")
 
 		since := r.Now()
 		r.must("scale pg 1")
 		r.wantRunning("pg.0@n1")
 		r.WantStarts(since, 0, "scaling down")
+		r.wantOnlyFirstSlot()
+	})
+}
+
+func TestReplicaOfDatabaseWaitsThroughFailedUpdates(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.Play(func(spec runtime.Spec) fake.Behaviour {
+			return fake.Behaviour{Ends: strings.HasPrefix(spec.Image, "postgres:0"), ExitCode: 1, RunFor: time.Second}
+		})
+		r.must("volume create app --node n0")
+		r.must("run -d --name pg --replicas 2 --update-order start-first" + postgresOnApp)
+		r.wantRunning("pg.0@n0")
+		r.wantNewAttempt("update pg -e A=1")
+
+		r.run("update pg --image postgres:0")
+		r.Pass(time.Minute)
+		r.wantRunning("pg.0@n0")
+		if job, err := r.Nodes[2].Agent.Job(t.Context(), "pg"); job.Image != "postgres:17" {
+			t.Errorf("got the image %q (%v), want a rollback", job.Image, err)
+		}
+
+		r.wantNewAttempt("restart --in-place pg")
+		r.wantNewAttempt("update pg --canary 1 -e A=2")
+		r.run("promote pg")
+		r.Pass(20 * time.Minute)
+		r.wantRunning("pg.0@n0")
 		r.wantOnlyFirstSlot()
 	})
 }
