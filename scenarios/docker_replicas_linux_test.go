@@ -40,7 +40,7 @@ func TestDockerReplicasOnOneVolume(t *testing.T) {
 	query("create table orders as select generate_series(1, 1000) n")
 	says(t, "orch scale", types(5, "scale", "pg", "2").Stderr, "task pg.0 runs a database server", "--copies", "{{.Task.Slot}}")
 	query("insert into orders values (1001)")
-	if got, want := types(0, "ps", "pg", "--format", "{{.State}}").Stdout, "running\nstarting\n"; got != want {
+	if got, want := types(0, "ps", "pg", "--format", "{{.State}}").Stdout, "running\naccepted\n"; got != want {
 		t.Errorf("the states of the tasks: got %q, want %q", got, want)
 	}
 
