@@ -30,6 +30,7 @@ func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict biddi
 
 	assignment.Writers.ColdStart = bd.cfg.FindsWriters && policy.IsColdStart(job, previous)
 	if assignment.Writers.ColdStart && previous != nil {
+		assignment.Writers.KeepsDatabase = policy.KeepsDatabase(job, previous)
 		bd.mounts.noteTwins(offer.key, policy.PastTwins(w, job, previous))
 	}
 

@@ -24,15 +24,18 @@ func (m *Mounts) awaitedTwin(w *world.World, spec *api.Job, key record.SlotKey) 
 		return nil
 	}
 
-	// An update that adds a mount makes the twin's next attempt a new one, while its old container is still stopping.
+	// An update that adds a mount makes the next attempt a new one, which must not lose its files to a waiting twin.
 	holdsData := func(task *record.Assignment) bool {
-		return m.hasPassed(task) || slices.ContainsFunc(m.machine.byJob[task.Key.Job], func(container action.Container) bool {
+		stillRuns := slices.ContainsFunc(m.machine.byJob[task.Key.Job], func(container action.Container) bool {
 			return container.Key() == task.Key && container.State != runtime.Exited
 		})
+		return stillRuns || task.Writers.KeepsDatabase || m.hasPassed(task)
 	}
+	own := m.index.Slot(key)
+	goesFirst := own != nil && own.Writers.KeepsDatabase && !own.State.Final()
 
 	twins := slices.DeleteFunc(policy.Twins(w, spec, key, holdsData), func(twin policy.Twin) bool {
-		return slices.Contains(m.memory().Pairs, twin.Pair(key))
+		return goesFirst && !twin.Serving || slices.Contains(m.memory().Pairs, twin.Pair(key))
 	})
 	if len(twins) == 0 {
 		return nil

@@ -184,6 +184,11 @@ func TestIdenticalDatabaseServiceWaits(t *testing.T) {
 
 		r.must("stop " + first)
 		r.wantRunning(second + ".0@n1")
+
+		// The service that waits now is usually the older one, and would have precedence.
+		r.run("restart "+first).Want(t, exit.Waiting)
+		r.must("update " + second + " -v more:/more -v app:/var/lib/postgresql/data")
+		r.wantRunning(second + ".0@n1")
 	})
 }
 

@@ -10,6 +10,8 @@ type Writers struct {
 	// ColdStart is set if the service was not running on this data before the attempt. Such an attempt
 	// can wait for another writer without causing an outage.
 	ColdStart bool `json:"cold,omitempty"`
+	// KeepsDatabase is set if such an attempt only has a new mount, and takes over the files of a running database server.
+	KeepsDatabase bool `json:"keeps_db,omitempty"`
 	// Warning describes the container beside which the task was started, for as long as both run.
 	Warning string      `json:"warning,omitempty"`
 	Kind    reason.Kind `json:"code,omitempty"` // of Warning

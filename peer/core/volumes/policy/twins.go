@@ -125,6 +125,13 @@ func reachesFilesHere(w *world.World, job *record.Job, key record.SlotKey, spec 
 	return files.Mount.Anywhere() || files.Mount.Named() && !job.Lifecycle().Global
 }
 
+// KeepsDatabase returns the value of [record.Writers.KeepsDatabase] for the attempt that follows the given one.
+func KeepsDatabase(job *record.Job, previous *record.Assignment) bool {
+	before := sharing.Task(job.SpecOfTask(previous), previous.Key.Slot)
+	after := sharing.Task(&job.Spec, previous.Key.Slot)
+	return previous.State == api.Running && sharing.Classify(before, after).Database != ""
+}
+
 // PastTwins lists the twins whose last run overlapped with that of the task. Versions up to 0.8.0 remember no pairs of
 // twins, so only the records show which stopped tasks have run together.
 func PastTwins(w *world.World, job *record.Job, task *record.Assignment) (all []Twin) {
