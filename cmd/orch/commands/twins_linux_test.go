@@ -286,7 +286,8 @@ func TestWarningsOfSharedData(t *testing.T) {
 			written, err := client.Put(t.Context(), job, api.WriteOptions{})
 			testkit.Must(t, err)
 			for _, got := range [][]api.Warning{planned.Warnings, written.Warnings} {
-				if len(got) != min(1, len(tt.want)) || len(got) == 1 && (got[0].Code != tt.want || !strings.Contains(got[0].Detail, tt.text)) {
+				differs := func(warning api.Warning) bool { return warning.Code != tt.want || !strings.Contains(warning.Detail, tt.text) }
+				if len(got) != min(1, len(tt.want)) || slices.ContainsFunc(got, differs) {
 					t.Errorf("%s: got %+v, want %q with %q", job.Name, got, tt.want, tt.text)
 				}
 			}

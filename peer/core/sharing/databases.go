@@ -146,7 +146,9 @@ func commandsOf(spec api.Job) (commands [][]string) {
 
 var (
 	// beforeName has the words that precede the name of a user, host or database, which is often that of the server program.
-	beforeName = []string{"-U", "-u", "-h", "-d", "--username", "--user", "--host", "--dbname", "--reuid", "--regid", "gosu", "su-exec", "su"}
+	beforeName = []string{
+		"-U", "-u", "-h", "-d", "--username", "--user", "--host", "--dbname", "--reuid", "--regid", "gosu", "su-exec", "su",
+	}
 
 	// otherProgram matches the clients and tools of the servers, and other programs whose arguments may name a server.
 	otherProgram = regexp.MustCompile(`^(pg_\w+|psql|pgbench|pgbouncer|(create|drop|vacuum)db|(mysql|maria|mongo)[\w-]*|chown|echo)$|` +

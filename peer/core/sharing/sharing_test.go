@@ -60,7 +60,8 @@ func TestClassify(t *testing.T) {
 			job("postgres PGDATA=/v/a db:/v"), job("postgres PGDATA=/v/b db:/v"), sameProgram("db", ""),
 		},
 		"one data directory at two paths": {
-			job("postgres PGDATA=/v/a /srv:/v"), job("postgis /srv/a:/var/lib/postgresql/data"), sharing.Overlap{Data: "/srv", Database: "/srv"},
+			job("postgres PGDATA=/v/a /srv:/v"), job("postgis /srv/a:/var/lib/postgresql/data"),
+			sharing.Overlap{Data: "/srv", Database: "/srv"},
 		},
 	} {
 		if got := sharing.Classify(tt.a, tt.b); got != tt.want {
