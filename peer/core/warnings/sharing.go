@@ -45,7 +45,8 @@ func OfReplicas(old, next api.Job) []api.Warning {
 
 // overlapOfReplicas classifies the data that two tasks of a service have in common.
 func overlapOfReplicas(spec api.Job) sharing.Overlap {
-	if spec.Type != api.ServiceJob || spec.MaxTasks() < 2 || !spec.Writes() {
+	lifecycle := record.LifecycleOf(&spec)
+	if lifecycle.Batch || lifecycle.Global || spec.MaxTasks() < 2 || !spec.Writes() {
 		return sharing.Overlap{}
 	}
 
@@ -58,7 +59,7 @@ func overlapOfReplicas(spec api.Job) sharing.Overlap {
 
 // OfTwins warns if two services of one project are identical database servers on the same files.
 func OfTwins(job, other api.Job) []api.Warning {
-	isService := func(spec api.Job) bool { return spec.Type != api.BatchJob && spec.Replicas > 0 }
+	isService := func(spec api.Job) bool { return !record.LifecycleOf(&spec).Batch && spec.Replicas > 0 }
 	overlap := sharing.Classify(job, other)
 	if !overlap.IsTwin() || !isService(job) || !isService(other) {
 		return nil
