@@ -10,6 +10,8 @@ type Writers struct {
 	// ColdStart is set if the service was not running on this data before the attempt. Such an attempt
 	// can wait for another writer without causing an outage.
 	ColdStart bool `json:"cold,omitempty"`
+	// KeepsDatabase is set if such an attempt only has a new mount, and takes over the files of a running database server.
+	KeepsDatabase bool `json:"keeps_db,omitempty"`
 	// Warning describes the container beside which the task was started, for as long as both run.
 	Warning string      `json:"warning,omitempty"`
 	Kind    reason.Kind `json:"code,omitempty"` // of Warning
@@ -18,10 +20,15 @@ type Writers struct {
 	Overridable bool `json:"overridable,omitempty"`
 	// OtherData is the node whose unrecorded data causes that wait, or "".
 	OtherData api.NodeID `json:"other_data,omitempty"`
+	// ForTwin says that the attempt waits because a task of its job or project runs a database server on the same files.
+	ForTwin bool `json:"for_twin,omitempty"`
 }
 
+// AwaitsTwin reports whether the attempt waits as [Writers.ForTwin] says. The other task must not wait for it in turn.
+func (a *Assignment) AwaitsTwin() bool { return a.AwaitsOverride() && a.Writers.ForTwin }
+
 // AwaitsOverride reports whether the attempt waits because its node has evidence of other data, or
-// of another job that runs the same database.
+// of another task that runs the same database.
 func (a *Assignment) AwaitsOverride() bool { return a.AwaitsWriter() && a.Writers.Overridable }
 
 // SetWarning records a warning with its kind. Nil clears the warning.

@@ -48,6 +48,8 @@ var checks = []func(Write) []api.Warning{
 	Write.foreignVolumes,
 	Write.networkVolume,
 	Write.dataEffects,
+	Write.replicasOnSameData,
+	Write.secondWriters,
 }
 
 // Warnings runs all checks. Unlike the checks, it accepts a tombstone in w.Old.

@@ -164,6 +164,7 @@ func (r *Run) submit(ctx context.Context, c console.Client, job api.Job) (w api.
 		if err == nil {
 			preview.WarnOfPulledImage(r.report(), job.Name, w)
 			r.write(job).Check(ctx, c, jobview.Accepted)
+			r.warnOfSecondWriters(w)
 		}
 		return w, nil, err
 	}
@@ -188,11 +189,19 @@ func (r *Run) submit(ctx context.Context, c console.Client, job api.Job) (w api.
 			preview.WarnOfPulledImage(r.report(), job.Name, w)
 		}
 		r.write(job, before.Job).Check(ctx, c, jobview.Accepted)
+		r.warnOfSecondWriters(w)
 	}
 
 	old = before.Templates()
 	delete(old, w.Job.Template)
 	return w, old, err
+}
+
+// warnOfSecondWriters prints the node's warnings, unless the command waits for the tasks, which report the same.
+func (r *Run) warnOfSecondWriters(w api.Written) {
+	if r.Detach {
+		preview.WarnOfSecondWriters(r.report(), w.Job, w.Warnings)
+	}
 }
 
 func (r *Run) nameTaken(err error, job api.Job) error {
@@ -216,6 +225,7 @@ func (r *Run) plan(ctx context.Context, job api.Job) error {
 			return fmt.Errorf("cannot plan %s: %w", job.Name, r.nameTaken(err, job))
 		}
 		r.write(job).Check(ctx, c, jobview.Accepted|jobview.Previewed)
+		preview.WarnOfSecondWriters(r.report(), job, planned.Warnings)
 
 		if err := printPlan(r.Session.Env, r.Results, planned); err != nil {
 			return err
