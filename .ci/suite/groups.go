@@ -126,8 +126,7 @@ var groups = []group{
 		docker: dockertest.DefaultFlavor(),
 		owns: func(t test) bool {
 			return t.is("scenarios", "TestDockerImageStores", "TestDockerImageFromRegistry", "TestDockerNewestImage",
-				"TestDockerDataKeepsItsImage",
-				"TestDockerEngineUpgrade")
+				"TestDockerDataKeepsItsImage", "TestDockerEngineUpgrade")
 		},
 	},
 	{

@@ -64,6 +64,31 @@ var parityCases = map[string]parityCase{
 		request: `PUT /v1/jobs/db {"volumes":[{"type":"volume","source":"dtaa","target":"/data"}]}`,
 		warning: api.WarnDataLeft, finding: "db.0 no longer uses volume data, which stays on node n0",
 	},
+	"replica of a database": {
+		setup:   []string{"run --name pg" + postgresOnApp},
+		command: "scale -d pg=2",
+		request: `POST /v1/jobs/pg/scale {"replicas":2}`,
+		warning: api.WarnSecondWriter, finding: serversText,
+	},
+	"database under a second name": {
+		setup:   []string{"run --project shop --name shop-db" + postgresOnApp},
+		command: "run -d --project shop --name shop-pg" + postgresOnApp,
+		request: `PUT /v1/jobs/shop-pg {"image":"postgres:17","labels":{"orch.project":"shop"},` +
+			`"volumes":[{"type":"volume","source":"app","target":"/var/lib/postgresql/data"}]}`,
+		status: 201, warning: api.WarnSecondWriter, finding: "jobs shop-pg and shop-db would run two database servers",
+	},
+	"replicas that share uploads": {
+		setup:   []string{"run --name web -v uploads:/uploads app:1"},
+		command: "update web --replicas 3",
+		request: `PUT /v1/jobs/web {"replicas":3}`,
+		warning: api.WarnSharedData, finding: "the tasks of job web share the volume uploads",
+	},
+	"removal of a volume in use": {
+		setup:   []string{"run --name db -v data:/data db:1"},
+		command: "volume rm data", exit: exit.Error,
+		request: "DELETE /v1/volumes/data",
+		status:  409, refusal: api.VolumeInUse, finding: "volume data is used by db",
+	},
 	"volumes on two nodes": {
 		nodes: 2,
 		setup: []string{

@@ -286,7 +286,9 @@ func TestWarningsOfSharedData(t *testing.T) {
 			written, err := client.Put(t.Context(), job, api.WriteOptions{})
 			testkit.Must(t, err)
 			for _, got := range [][]api.Warning{planned.Warnings, written.Warnings} {
-				differs := func(warning api.Warning) bool { return warning.Code != tt.want || !strings.Contains(warning.Detail, tt.text) }
+				differs := func(warning api.Warning) bool {
+					return warning.Code != tt.want || !strings.Contains(warning.Detail, tt.text)
+				}
 				if len(got) != min(1, len(tt.want)) || slices.ContainsFunc(got, differs) {
 					t.Errorf("%s: got %+v, want %q with %q", job.Name, got, tt.want, tt.text)
 				}
