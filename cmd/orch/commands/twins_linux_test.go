@@ -88,6 +88,9 @@ func TestReplicaOfDatabaseWaits(t *testing.T) {
 		if n := strings.Count(got.Err, serversText); n != 1 {
 			t.Errorf("got\n%swant one warning", got.Err)
 		}
+		if strings.Contains(got.Err, "orch rm") {
+			t.Errorf("got\n%swant no advice to remove the running database", got.Err)
+		}
 		r.wantAlertOf("pg")
 
 		r.wantNewAttempt("restart pg")

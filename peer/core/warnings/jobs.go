@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
@@ -91,7 +92,7 @@ func (w Write) repeatedWork() []api.Warning {
 
 // StartsOver describes the tasks that a batch job repeats if next replaces it, or returns "" if there are none. Old needs its status.
 func StartsOver(old, next api.Job) string {
-	if old.Type != api.BatchJob || old.Schedule != "" || next.Schedule != "" || old.Status == nil {
+	if !record.LifecycleOf(&old).HasOneRun() || next.Schedule != "" || old.Status == nil {
 		return ""
 	}
 	begun := old.Status.Running + old.Status.Complete

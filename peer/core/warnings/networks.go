@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/isolation"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/rights"
 )
 
@@ -60,7 +61,7 @@ func (w Write) egress() []api.Warning {
 
 // mayMarkNetworks reports whether the job makes networks internal for other jobs while it runs. Steps and one-off commands do not.
 func mayMarkNetworks(job *api.Job) bool {
-	return job.Type != api.BatchJob && len(job.InternalNetworks()) > 0
+	return !record.LifecycleOf(job).Batch && len(job.InternalNetworks()) > 0
 }
 
 // EgressChanges warns of each job that has networks both before and after a change, and is internal in only one of these.

@@ -114,9 +114,14 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 	}
 	switch outcome {
 	case Blocked:
-		if slices.ContainsFunc(s.Tasks, func(t api.Task) bool { return t.Stays != "" }) {
+		isRunning := func(t api.Task) bool { return t.State == api.Running }
+		switch {
+		case slices.ContainsFunc(s.Tasks, func(t api.Task) bool { return t.Stays != "" }):
 			j.end(s, "Existing tasks keep running until a suitable node is available. See: orch explain %s · To change: orch update %s", name, name)
-		} else {
+		case slices.ContainsFunc(s.Tasks, awaitsWriter) && slices.ContainsFunc(s.Tasks, isRunning):
+			// The usual advice to remove the job would stop the task that has the data.
+			j.end(s, "The other tasks keep running. See: orch explain %s", name)
+		default:
 			j.end(s, "Pending tasks will start as soon as they can run. See: orch explain %s · To remove: orch rm %s", name, name)
 		}
 		return exit.Status(exit.Waiting)
