@@ -33,6 +33,12 @@ const (
 	PlanWriterHint      Code = "if job %s only reads that data, mount it read-only; if the data is disposable, mark it as scratch"
 )
 
+// The hints of other warnings for a write.
+const (
+	TryJoinVolumes  Code = "to move them to one node, run: orch move %s.0 NODE"
+	TryCreateSecret Code = "tasks wait until you create it: orch secret create %s FILE"
+)
+
 // The findings of the check before a start.
 const (
 	StartAnyway Code = "%s. To start on this data anyway, run: orch move %s %s"

@@ -121,7 +121,7 @@ func SplitVolumes(job api.Job, entries []api.VolumeCopy) []api.Warning {
 	a, b := primaries[0], primaries[apart]
 	detail := fmt.Sprintf("job %s cannot start, because volume %s is on node %s and volume %s is on node %s",
 		job.Name, a.Name, a.NodeName, b.Name, b.NodeName)
-	return one(api.WarnDataSplit, job.Name, detail, fmt.Sprintf("to move them to one node, run: orch move %s.0 NODE", job.Name))
+	return one(api.WarnDataSplit, job.Name, detail, reason.New(reason.TryJoinVolumes, job.Name).String())
 }
 
 func (w Write) foreignVolumes() (warnings []api.Warning) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
@@ -119,7 +120,7 @@ func (w Write) missingSecrets() (warnings []api.Warning) {
 		}
 
 		detail := fmt.Sprintf("the secret %q does not exist", file.Secret)
-		hint := fmt.Sprintf("tasks wait until you create it: orch secret create %s FILE", file.Secret)
+		hint := reason.New(reason.TryCreateSecret, file.Secret).String()
 		warnings = append(warnings, one(api.WarnSecretMissing, file.Secret, detail, hint)...)
 	}
 	return warnings
