@@ -31,7 +31,7 @@ func runOnTerminal(t *testing.T, client *rest.Client, line, answer string) clite
 	var out, errs strings.Builder
 	env := console.NewEnv(nil)
 	env.Stdin, env.Stdout, env.Stderr = strings.NewReader(answer), &out, &errs
-	env.IsTerminal = func(stream any) bool { return stream == env.Stdin }
+	env.IsTerminal = func(stream any) bool { return stream != env.Stdout }
 	env.Connect = func([]string, string) (console.Client, error) { return client, nil }
 	env.NoCompletion = true
 

@@ -30,7 +30,7 @@ func (r *volumeRig) runAndAnswer(line, answer string) clitest.Result {
 	env.Stdout = &out
 	env.Stderr = &errs
 	env.NoCompletion = true
-	env.IsTerminal = func(stream any) bool { return stream == env.Stdin }
+	env.IsTerminal = func(stream any) bool { return stream != env.Stdout }
 	env.Connect = func(endpoints []string, token string) (console.Client, error) {
 		return rest.NewClientWithDialers(endpoints, token, map[string]rest.DialFunc{endpoints[0]: r.Nodes[2].Agent.ServeAPI()})
 	}

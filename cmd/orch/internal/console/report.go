@@ -24,6 +24,10 @@ func (env *Env) ReportOnce() output.Reporter {
 	}
 }
 
+// CanAsk reports whether a user would see a question and can answer it. A script that a user starts inherits the terminal as its
+// input, and would seem to hang if it has redirected the question.
+func CanAsk(env *Env) bool { return env.IsTerminal(env.Stdin) && env.IsTerminal(env.Stderr) }
+
 // Confirm asks the user at the terminal a question, and returns nil if the answer is yes.
 func Confirm(ctx context.Context, env *Env, question string) error {
 	env.AnnounceContext()

@@ -47,7 +47,7 @@ names the volumes that could get a second writer. On a terminal, you are asked t
 
 // confirm asks a user on a terminal once for all the named nodes, if their removal puts volumes at risk.
 func (r *nodeRemoval) confirm(ctx context.Context, c console.Client, names []string) error {
-	if r.yes || r.dryRun || !r.env.IsTerminal(r.env.Stdin) {
+	if r.yes || r.dryRun || !console.CanAsk(r.env) {
 		return nil
 	}
 

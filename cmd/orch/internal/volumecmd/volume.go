@@ -228,7 +228,7 @@ volumes, so naming any of them removes the same data.`,
 				return preview.RemoveVolumes(ctx, env.Report(), c, names, scope.Node, scope.Purge)
 			})
 		}
-		if scope.Purge && !yes && env.IsTerminal(env.Stdin) {
+		if scope.Purge && !yes && console.CanAsk(env) {
 			if err := confirmPurge(env, cmd, names, scope.Node); err != nil {
 				return err
 			}
