@@ -84,7 +84,7 @@ const (
 
 	AlertDeleteFailed  AlertKind = "delete_failed"   // a node cannot delete the data of a removed or purged volume
 	AlertDataNotCopied AlertKind = "data_not_copied" // a task with volume copies has files in an anonymous volume, which is not copied
-	AlertSecondWriter  AlertKind = "second_writer"   // a container that orch did not start runs the image of a service on its data
+	AlertSecondWriter  AlertKind = "second_writer"   // a foreign container or a second database server runs on a service's data
 )
 
 // Kinds of alerts about domains.

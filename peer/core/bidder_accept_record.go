@@ -29,8 +29,10 @@ func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict biddi
 	}
 
 	assignment.Writers.ColdStart = bd.cfg.FindsWriters && policy.IsColdStart(job, previous)
-	if assignment.Writers.ColdStart && previous != nil {
-		assignment.Writers.KeepsDatabase = policy.KeepsDatabase(job, previous)
+	if bd.cfg.FindsWriters && previous != nil {
+		assignment.Writers = policy.WithTwinRole(assignment.Writers, w, job, previous)
+	}
+	if assignment.YieldsToTwins() && previous != nil {
 		bd.mounts.noteTwins(offer.key, policy.PastTwins(w, job, previous))
 	}
 

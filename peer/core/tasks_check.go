@@ -32,7 +32,7 @@ type pass struct {
 type doubt struct {
 	why  *reason.Reason // nil if there is none
 	node api.NodeID     // see [record.Writers.OtherData]
-	twin bool           // see [record.Writers.ForTwin]
+	twin string         // see [record.Writers.Twin]
 }
 
 func (d *doubt) add(why *reason.Reason) { d.why = reason.Combine(d.why, why) }
@@ -140,9 +140,11 @@ func (f *taskFlow) checkDoubts(job *record.Job, attempt *record.Assignment) erro
 		passed.absent = absent
 	}
 
-	// No effect may come between this step and the pass, or two new services could both miss the other.
+	// No effect may come between these steps and the pass, or two new services could both miss the other.
 	if isFirstStart && attempt.YieldsToWriters() {
 		found.add(f.describeRival(&job.Spec, found))
+	}
+	if isFirstStart && attempt.YieldsToTwins() {
 		if err := f.checkTwins(&job.Spec, attempt, &found); err != nil {
 			return err
 		}
@@ -177,7 +179,7 @@ func (f *taskFlow) reportDoubt(found doubt) {
 
 		attempt.Writers.Overridable = found.why != nil
 		attempt.Writers.OtherData = found.node
-		attempt.Writers.ForTwin = found.twin
+		attempt.Writers.Twin = found.twin
 	})
 }
 

@@ -62,7 +62,7 @@ func (f *taskFlow) checkTwins(spec *api.Job, attempt *record.Assignment, found *
 	}
 
 	found.add(twin.Explain(key))
-	found.twin = true
+	found.twin = twin.Task.String()
 	return nil
 }
 
@@ -70,7 +70,7 @@ func (f *taskFlow) checkTwins(spec *api.Job, attempt *record.Assignment, found *
 // capacity or the port that the twin needs, and a coordinator of 0.8.0 starts no update while a task is starting.
 func (bd *Bidder) twinRefusal(w *world.World, job *record.Job, key record.SlotKey) *api.Refusal {
 	previous := bd.index.Slot(key)
-	hasWaited := previous != nil && previous.YieldsToWriters() && previous.Writers.Overridable
+	hasWaited := previous != nil && previous.YieldsToTwins() && previous.Writers.Overridable
 	if !bd.cfg.FindsWriters || previous != nil && !hasWaited {
 		return nil
 	}
@@ -91,7 +91,7 @@ func (t *Tasks) runningTwins(spec *api.Job, key record.SlotKey, now time.Time) [
 	twins := policy.Twins(t.view(now), spec, key, t.mounts.hasPassed)
 	return slices.DeleteFunc(twins, func(twin policy.Twin) bool {
 		task := t.index.Slot(twin.Task)
-		return !twin.Serving || task.YieldsToWriters() && !t.mounts.hasPassed(task)
+		return !twin.Serving || task.YieldsToTwins() && !t.mounts.hasPassed(task)
 	})
 }
 

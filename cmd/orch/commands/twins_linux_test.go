@@ -2,10 +2,12 @@ package commands_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -140,6 +142,72 @@ func TestReplicaOfDatabaseWaitsThroughFailedUpdates(t *testing.T) {
 	})
 }
 
+// watchServers makes the command false fail. The result lists the tasks that have ever started with the image's own command.
+func (r *volumeRig) watchServers() func() []string {
+	var mu sync.Mutex
+	servers := map[string]bool{}
+	r.Play(func(spec runtime.Spec) fake.Behaviour {
+		mu.Lock()
+		defer mu.Unlock()
+		if len(spec.Command) == 0 && spec.Labels.Job != "" {
+			servers[fmt.Sprintf("%s.%d", spec.Labels.Job, spec.Labels.Slot)] = true
+		}
+		return fake.Behaviour{Ends: slices.Contains(spec.Command, "false"), ExitCode: 1, RunFor: time.Second}
+	})
+
+	return func() []string {
+		mu.Lock()
+		defer mu.Unlock()
+		return slices.Sorted(maps.Keys(servers))
+	}
+}
+
+func TestReplicaOfDatabaseWaitsAfterAnotherCommand(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		servers := r.watchServers()
+		r.must("volume create app --node n0")
+		r.must("run -d --name pg --replicas 3" + postgresOnApp)
+		r.wantRunning("pg.0@n0")
+
+		r.run("update pg -- false")
+		r.Pass(2 * time.Minute)
+		r.wantRunning("pg.0@n0")
+
+		r.run("update pg -- sleep 1000")
+		r.wantRunning("pg.0@n0", "pg.1@n0", "pg.2@n0")
+		r.run("rollback pg").Want(t, exit.Waiting)
+		r.wantRunning("pg.0@n0")
+
+		if got, want := servers(), []string{"pg.0"}; !slices.Equal(got, want) {
+			t.Errorf("got the servers %q, want %q", got, want)
+		}
+	})
+}
+
+func TestIdenticalDatabaseServiceWaitsAfterAnotherCommand(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.watchServers()
+		r.must("volume create app --node n0")
+
+		// The older service waits, although it would have precedence.
+		r.must("run --name old --replicas 0 --label orch.project=shop" + postgresOnApp)
+		r.must("run --name pg --label orch.project=shop" + postgresOnApp)
+		r.run("scale old 1").Want(t, exit.Waiting)
+
+		for _, command := range []string{"pg -- false", "pg -- postgres -c fsync=on", "old -e A=1", "pg -- sleep 1000", "pg -- postgres"} {
+			r.run("update " + command)
+			r.Pass(2 * time.Minute)
+			r.wantRunning("pg.0@n0")
+		}
+
+		r.must("update pg -v other:/var/lib/postgresql/data --without-data")
+		r.Pass(time.Minute)
+		if task, err := r.Nodes[2].Agent.Task(t.Context(), "old.0"); task.State != api.Running {
+			t.Errorf("got %s (%v), want old.0 to run once its files are free", task.State, err)
+		}
+	})
+}
+
 func TestReplicaOfDatabaseDoesNotBlockFailover(t *testing.T) {
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.must("volume create app --node n0")
@@ -219,6 +287,7 @@ func TestReplicasOfDatabaseThatRanTogetherDoNotWait(t *testing.T) {
 			}
 			r.must("rm pg")
 			r.must("run --name pg --replicas 2" + postgresOnApp)
+			r.wantAlertOf("pg")
 			r.run("scale pg 3").Want(t, exit.Waiting)
 			r.wantRunning("pg.0@n0", "pg.1@n0")
 			r.must("move pg.2 n0")

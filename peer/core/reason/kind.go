@@ -106,9 +106,9 @@ func (r *Reason) Kind() Kind {
 		return KindRestarted
 	case NotWanted:
 		return KindNotWanted
-	case SecondWriter:
+	case SecondWriter, SecondServer:
 		return KindSecondWriter
-	case SharedData, SameProgram, SecondServer:
+	case SharedData, SameProgram:
 		return KindSharedData
 	case DataOfOthers:
 		return KindDataOfOthers

@@ -10,7 +10,10 @@ type Writers struct {
 	// ColdStart is set if the service was not running on this data before the attempt. Such an attempt
 	// can wait for another writer without causing an outage.
 	ColdStart bool `json:"cold,omitempty"`
-	// KeepsDatabase is set if such an attempt only has a new mount, and takes over the files of a running database server.
+	// NewServer is set if the attempt runs a database server on files on which its predecessor ran another program.
+	NewServer bool `json:"new_server,omitempty"`
+	// KeepsDatabase is set if an attempt of either kind goes before all new twins: it takes over the files of a running
+	// database server, or a twin is waiting for it.
 	KeepsDatabase bool `json:"keeps_db,omitempty"`
 	// Warning describes the container beside which the task was started, for as long as both run.
 	Warning string      `json:"warning,omitempty"`
@@ -20,12 +23,12 @@ type Writers struct {
 	Overridable bool `json:"overridable,omitempty"`
 	// OtherData is the node whose unrecorded data causes that wait, or "".
 	OtherData api.NodeID `json:"other_data,omitempty"`
-	// ForTwin says that the attempt waits because a task of its job or project runs a database server on the same files.
-	ForTwin bool `json:"for_twin,omitempty"`
+	// Twin is the task for which the attempt or its predecessor has waited, because it ran a database server on the same files.
+	Twin string `json:"twin,omitempty"`
 }
 
-// AwaitsTwin reports whether the attempt waits as [Writers.ForTwin] says. The other task must not wait for it in turn.
-func (a *Assignment) AwaitsTwin() bool { return a.AwaitsOverride() && a.Writers.ForTwin }
+// AwaitsTwin reports whether the attempt waits as [Writers.Twin] says. The other task must not wait for it in turn.
+func (a *Assignment) AwaitsTwin() bool { return a.AwaitsOverride() && a.Writers.Twin != "" }
 
 // AwaitsOverride reports whether the attempt waits because its node has evidence of other data, or
 // of another task that runs the same database.
@@ -39,6 +42,11 @@ func (w *Writers) SetWarning(warning *reason.Reason) {
 
 // YieldsToWriters reports whether the attempt's next start would wait for another writer.
 func (a *Assignment) YieldsToWriters() bool { return a.Writers.ColdStart && a.StartedAt.IsZero() }
+
+// YieldsToTwins reports whether the attempt's next start would wait for another database server of its project.
+func (a *Assignment) YieldsToTwins() bool {
+	return a.YieldsToWriters() || a.Writers.NewServer && a.StartedAt.IsZero()
+}
 
 // AwaitsWriter reports whether the attempt's start waits until its node is sure that no other
 // container runs the same image on its data.

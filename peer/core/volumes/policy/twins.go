@@ -42,10 +42,14 @@ func Twins(w *world.World, spec *api.Job, key record.SlotKey, hasPassed func(*re
 	own := sharing.Task(spec, key.Slot)
 	for _, other := range possibleTwins(w, own, key) {
 		job, task := w.Index.Job(other.Job), w.Index.Slot(other)
+		findData := twinData
+		if hasWaitedFor(w.Index.Slot(key), other) {
+			findData = awaitedData
+		}
 
-		if task != nil && (isServing(job, task, hasPassed) || isStartingElsewhere(w, task)) {
+		if task != nil && (isServingTwin(job, task, hasPassed) || isStartingElsewhere(w, task)) {
 			theirs := sharing.Task(job.SpecOfTask(task), other.Slot)
-			if data := twinData(own, theirs); data != "" && reachesFilesHere(w, job, other, theirs) {
+			if data := findData(own, theirs); data != "" && reachesFilesHere(w, job, other, theirs) {
 				all = append(all, Twin{Task: other, Data: data, Serving: true})
 				continue
 			}
@@ -54,7 +58,7 @@ func Twins(w *world.World, spec *api.Job, key record.SlotKey, hasPassed func(*re
 		isDue := other.Incarnation == job.Incarnation() && w.IsRunningOrDue(job, other)
 		if isDue && comparePrecedence(other, key) < 0 {
 			theirs := sharing.Task(&job.VersionForSlot(other.Slot).Spec, other.Slot)
-			if data := twinData(own, theirs); data != "" && reachesFilesHere(w, job, other, theirs) {
+			if data := findData(own, theirs); data != "" && reachesFilesHere(w, job, other, theirs) {
 				all = append(all, Twin{Task: other, Data: data})
 			}
 		}
@@ -104,6 +108,28 @@ func twinData(a, b api.Job) string {
 	return overlap.Database
 }
 
+// hasWaitedFor reports whether an attempt, which may be nil, has been held back by the other task and has yet to start.
+func hasWaitedFor(attempt *record.Assignment, other record.SlotKey) bool {
+	return attempt != nil && attempt.StartedAt.IsZero() && attempt.Writers.Twin == other.String()
+}
+
+// awaitedData is [twinData] for a task that already waits for the other one. An update of that task does not end the wait
+// while it writes to the files: the new command may start a server too, or fail and be rolled back.
+func awaitedData(own, other api.Job) string {
+	if _, isServer := sharing.DatabaseOf(other); isServer {
+		return sharing.Classify(own, other).Database
+	}
+
+	files, _ := sharing.DatabaseOf(own)
+	own.Volumes = []api.Volume{files.Mount}
+	return sharing.Classify(own, other).Data
+}
+
+// isServingTwin is like [isServing], but also leaves out a new server that has yet to pass its check.
+func isServingTwin(job *record.Job, task *record.Assignment, hasPassed func(*record.Assignment) bool) bool {
+	return isServing(job, task, hasPassed) && (!task.YieldsToTwins() || hasPassed(task))
+}
+
 // isStartingElsewhere reports whether another node is starting the task, which may therefore have passed its check.
 func isStartingElsewhere(w *world.World, task *record.Assignment) bool {
 	return task.Owner() != w.Self && w.Node(task.Owner()).Up() && task.State == api.Starting && !task.AwaitsWriter()
@@ -125,11 +151,27 @@ func reachesFilesHere(w *world.World, job *record.Job, key record.SlotKey, spec 
 	return files.Mount.Anywhere() || files.Mount.Named() && !job.Lifecycle().Global
 }
 
-// KeepsDatabase returns the value of [record.Writers.KeepsDatabase] for the attempt that follows the given one.
-func KeepsDatabase(job *record.Job, previous *record.Assignment) bool {
-	before := sharing.Task(job.SpecOfTask(previous), previous.Key.Slot)
-	after := sharing.Task(&job.Spec, previous.Key.Slot)
-	return previous.State == api.Running && sharing.Classify(before, after).Database != ""
+// WithTwinRole completes the record of the attempt that follows the given one with its standing among possible twins.
+func WithTwinRole(next record.Writers, w *world.World, job *record.Job, previous *record.Assignment) record.Writers {
+	key := previous.Key
+	own := sharing.Task(&job.VersionForSlot(key.Slot).Spec, key.Slot)
+	if _, isServer := sharing.DatabaseOf(own); !isServer || !isService(&own) {
+		return next
+	}
+
+	// After an automatic rollback, the version of the previous attempt may be unknown.
+	before := sharing.Task(job.SpecOfTask(previous), key.Slot)
+	wasServer := sharing.Classify(before, own).Database != ""
+	isKnown := job.SpecWithHash(previous.Hash) != nil
+	next.NewServer = !next.ColdStart && (!wasServer || !isKnown || previous.YieldsToTwins())
+	if previous.YieldsToTwins() {
+		next.Twin = previous.Writers.Twin
+	}
+
+	isAwaited := func(other record.SlotKey) bool { return hasWaitedFor(w.Index.Slot(other), key) }
+	keepsRunning := next.ColdStart && wasServer && previous.State == api.Running
+	next.KeepsDatabase = keepsRunning || next.NewServer && slices.ContainsFunc(possibleTwins(w, own, key), isAwaited)
+	return next
 }
 
 // PastTwins lists the twins whose last run overlapped with that of the task. Versions up to 0.8.0 remember no pairs of

@@ -86,15 +86,13 @@ func (s WriterSearch) Warning(spec *api.Job) *reason.Reason {
 	if duplicate := s.describeDuplicate(spec); duplicate != nil && isService(spec) {
 		return reason.New(reason.SecondWriter, duplicate)
 	}
+	if len(s.Twins) > 0 {
+		return reason.New(reason.SecondServer, s.Twins[0].Task, s.Twins[0].Data)
+	}
 
 	for _, writer := range s.Writers {
 		if !writer.Stopped {
 			return reason.New(reason.OtherWriter, writer.Name, s.Node, writer.Data)
-		}
-	}
-	for _, twin := range s.Twins {
-		if twin.Task.Job == spec.Name {
-			return reason.New(reason.SecondServer, twin.Task, twin.Data)
 		}
 	}
 	return WarnOfSharers(spec, s.Sharers)
