@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
@@ -39,22 +40,30 @@ func nextToEvict(entries []Entry, room disk.Room) int {
 		return 0 // a size does not show how many inodes an entry has
 	}
 
-	// The smallest entries share the allowance, so that a loop which deletes small volumes cannot fill the disk.
 	bySize := slices.Clone(entries)
 	slices.Reverse(bySize) // the newer of two equal entries stays
 	slices.SortStableFunc(bySize, func(a, b Entry) int { return cmp.Compare(a.Size, b.Size) })
-	isSmall := map[string]bool{}
+	largest := bySize[len(bySize)-1].Size
+
+	// An entry is too small to help if erasing another one frees far more. Such entries share the allowance, so that a loop which
+	// deletes small volumes cannot fill the disk.
+	isNegligible := map[string]bool{}
 	var total api.Bytes
 	for _, entry := range bySize {
 		total += entry.Size
-		isSmall[entry.Name] = total <= smallAllowance(room)
+		isNegligible[entry.Name] = total <= smallAllowance(room) && entry.Size < largest/5
+	}
+	if total <= smallAllowance(room) && !isNearlyFull(room) {
+		return -1
 	}
 
-	oldestLarge := slices.IndexFunc(entries, func(entry Entry) bool { return !isSmall[entry.Name] })
-	if oldestLarge < 0 && isNearlyFull(room) {
-		return 0
-	}
-	return oldestLarge
+	return slices.IndexFunc(entries, func(entry Entry) bool { return !isNegligible[entry.Name] && !hasGrace(entry, room) })
+}
+
+// hasGrace reports whether an entry stays whatever the other entries take. A command predicts the outcome for each of its volumes
+// alone, so its small deletions must not displace each other.
+func hasGrace(entry Entry, room disk.Room) bool {
+	return entry.Age < time.Hour && entry.Size <= smallAllowance(room) && !isNearlyFull(room)
 }
 
 // wouldKeep reports whether a new entry of the given size would outlast the evictions on a disk that has the earlier entries.
@@ -147,13 +156,15 @@ func (b *Bin) mayEvict(room disk.Room) bool {
 	defer b.mu.Unlock()
 
 	var total api.Bytes
+	allHaveGrace := true
 	for _, t := range b.entries {
 		if t.entry.Size == 0 {
 			return true // not measured yet
 		}
 		total += t.entry.Size
+		allHaveGrace = allHaveGrace && hasGrace(t.current(), room)
 	}
-	return total > smallAllowance(room) || isNearlyFull(room)
+	return total > smallAllowance(room) && !allHaveGrace || isNearlyFull(room)
 }
 
 // evictOne erases the entry that the disk loses next, and reports whether it did. It passes over entries that cannot be erased.
