@@ -192,6 +192,35 @@ func TestUndoOfAVolumeThatIsALink(t *testing.T) {
 	})
 }
 
+func TestUndoOfALinkWaitsForItsTarget(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.must("volume create app --node n0")
+		dir, target := r.Nodes[0].Volumes.DirOf("app"), t.TempDir()
+		testkit.Must(t, os.Remove(dir))
+		testkit.Must(t, os.Symlink(target, dir))
+		r.write(0, "app", "rows")
+		removed := r.must("volume rm app")
+
+		testkit.Must(t, os.Rename(target, target+".away"))
+		r.run("volume restore --as app "+r.wantDeleted(1)[0]).Want(t, exit.Usage, "its target is missing", target)
+		testkit.Must(t, os.Rename(target+".away", target))
+		r.wantRestored(removed, "rows")
+	})
+}
+
+func TestRemovalOfALinkIntoTheVolumeIsFinal(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.createWith(0, "app", "rows")
+		dir := r.Nodes[0].Volumes.DirOf("app")
+		testkit.Must(t, os.Rename(dir, dir+".v2"))
+		testkit.Must(t, os.Symlink(dir+".v2", dir))
+
+		if got := r.must("volume rm --dry-run app", "final").Err; strings.Contains(got, "Only the link") {
+			t.Errorf("got\n%swant no promise to keep the files", got)
+		}
+	})
+}
+
 func TestRemovalOfAMountPointPromisesNoUndo(t *testing.T) {
 	withAnonymous(t, func(_ *testing.T, r anonymousRig) {
 		r.must("volume create app --node n0")

@@ -72,6 +72,17 @@ func (v doomedVolume) linkTarget() string {
 	return target
 }
 
+// linksToItself reports whether the data directory is a link into the volume's parent, which the engine deletes with all its files.
+func (v doomedVolume) linksToItself() bool {
+	if v.linkTarget() == "" || v.files.BoundDir() != "" {
+		return false
+	}
+
+	target, targetErr := filepath.EvalSymlinks(v.files.Dir)
+	parent, parentErr := filepath.EvalSymlinks(filepath.Dir(v.files.Dir))
+	return targetErr == nil && parentErr == nil && strings.HasPrefix(target, parent+string(filepath.Separator))
+}
+
 // blockingMount returns a mount point that keeps the engine from deleting the data directory, or "".
 func (v doomedVolume) blockingMount() string {
 	staysAnyway := !v.anonymous && dataSurvivesRemoval(v.files)
@@ -108,6 +119,9 @@ func (rep *Replicator) outcomeOf(ctx context.Context, v doomedVolume) api.Volume
 	dirs := v.lostDirs()
 	if len(dirs) == 0 {
 		return api.VolumeDeletion{Outcome: api.DeletionNoData}
+	}
+	if v.losesData() && v.linksToItself() {
+		return api.VolumeDeletion{Outcome: api.DeletionFinal, Reason: "its data directory is a link into the volume's own directory"}
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, outcomeWait)
@@ -146,7 +160,7 @@ func (rep *Replicator) PlanDeletion(ctx context.Context, volume string, anonymou
 	}
 
 	plan := rep.outcomeOf(ctx, doomed)
-	if doomed.losesData() {
+	if doomed.losesData() && !doomed.linksToItself() {
 		plan.LinkTarget = doomed.linkTarget()
 	}
 	if plan.Outcome != api.DeletionRestorable {
@@ -311,6 +325,10 @@ func (rep *Replicator) RestoreDeleted(ctx context.Context, entry trash.Entry, at
 		return dirsync.RenameDir(entry.Path(trash.Data), files.Dir)
 	}
 
+	if _, err := os.Readlink(files.Dir); err == nil {
+		return nil // an interrupted call has restored a link
+	}
+
 	empty, err := rep.IsEmpty(ctx, entry.RestoringAs)
 	if empty {
 		return fmt.Errorf("%s has no readable data", entry.Dir)
@@ -324,6 +342,18 @@ func makeWayForLink(deleted, dataDir string) error {
 	info, err := os.Lstat(deleted)
 	if err != nil || info.Mode()&os.ModeSymlink == 0 {
 		return err
+	}
+
+	// The engine cannot use a volume whose link leads nowhere, so the entry stays until the target is back.
+	target, err := os.Readlink(deleted)
+	if err != nil {
+		return err
+	}
+	if !filepath.IsAbs(target) {
+		target = filepath.Join(filepath.Dir(dataDir), target)
+	}
+	if _, err := os.Stat(target); err != nil {
+		return fmt.Errorf("the volume was a link, and its target is missing; mount that, and try again: %w", err)
 	}
 
 	parent, err := paths.Open(dataDir)
