@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/change"
@@ -14,6 +15,7 @@ import (
 // These are the times for which the write of a job waits for a registry to name the digest of its image.
 const (
 	registryWait = 4 * time.Second  // the job can do without a digest
+	outdatedWait = 18 * time.Second // the job would get an image that a node has pulled earlier
 	newestWait   = 25 * time.Second // the job asks for the newest image; commands wait 30 s for a response
 )
 
@@ -26,31 +28,43 @@ func (s *State) AskRegistry(ctx context.Context, ch *change.Change, err error) (
 		return false, nil
 	}
 
-	wait := registryWait
+	// A node without the driver cannot ask the registry, which may well answer the others.
+	findPulled := func() string { return "" }
+	if ask.IsNew && !ask.Always && s.Drivers[ask.Driver] != nil && s.FindPulled != nil {
+		findPulled = sync.OnceValue(func() string { return s.FindPulled(ctx, ask.Image) })
+	}
+
+	wait := outdatedWait
 	if ask.Always {
 		wait = newestWait
 	}
 	lookupCtx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 
+	// Without a digest, each node pulls the newest image. An earlier image may be outdated, so a slow registry gets more time then.
+	shortWait := time.AfterFunc(registryWait, func() {
+		if !ask.Always && findPulled() == "" {
+			cancel()
+		}
+	})
+	defer shortWait.Stop()
+
 	ch.CanQueryRegistry = false
 	ch.Digest, failure = s.lookUpDigest(lookupCtx, ask)
-	if errors.Is(failure, context.DeadlineExceeded) {
-		failure = fmt.Errorf("image %s: the registry did not respond within %s", ask.Image, wait)
-	}
 	if failure == nil {
 		return true, nil
+	}
+	if errors.Is(lookupCtx.Err(), context.Canceled) && ctx.Err() == nil {
+		wait, failure = registryWait, context.DeadlineExceeded
+	}
+	if errors.Is(failure, context.DeadlineExceeded) {
+		failure = fmt.Errorf("image %s: the registry did not respond within %s", ask.Image, wait)
 	}
 
 	ch.LookupError = failure.Error()
 	s.Log.WithField("job", ch.Name).WithField("image", ask.Image).WithError(failure).
 		Info("failed to resolve the image in a registry; using the job's existing digest, an image pulled earlier, or the tag on each node")
-
-	// A node without the driver has not asked the registry, which may well answer the others.
-	hasAsked := s.Drivers[ask.Driver] != nil
-	if ask.IsNew && !ask.Always && hasAsked && s.FindPulled != nil {
-		ch.Digest = s.FindPulled(ctx, ask.Image)
-	}
+	ch.Digest = findPulled()
 	return true, failure
 }
 
