@@ -24,7 +24,7 @@ func (m *Manager) currentImages(volume *record.Volume) []record.ImageUse {
 	uses := volume.Images
 	for _, jobName := range m.index.JobsMounting(name) {
 		job := m.index.Job(jobName)
-		if !needsRecording(job, uses) {
+		if !m.needsRecording(job, uses) {
 			continue
 		}
 
@@ -53,7 +53,7 @@ func (m *Manager) recordImagesInPins(w *world.World) {
 			continue
 		}
 		job := m.index.Job(key.Job)
-		if !needsRecording(job, pin.Images) || len(job.Spec.Data()) == 0 {
+		if !m.needsRecording(job, pin.Images) || len(job.Spec.Data()) == 0 {
 			continue
 		}
 
@@ -80,7 +80,7 @@ func (m *Manager) recordImagesInPins(w *world.World) {
 
 // needsRecording reports whether the job's image belongs among the uses of its data, but is missing. Only deploys read them, so a
 // job outside all projects counts only if it runs a project's image on the data.
-func needsRecording(job *record.Job, uses []record.ImageUse) bool {
+func (m *Manager) needsRecording(job *record.Job, uses []record.ImageUse) bool {
 	if job == nil || job.Removed || !job.Spec.CanPin() {
 		return false
 	}
@@ -88,11 +88,17 @@ func needsRecording(job *record.Job, uses []record.ImageUse) bool {
 		return false // the usual case, which spares each pass a look at the job's tasks
 	}
 
-	isTagKnown := len(usesOfTag(uses, job.Spec.Image)) > 0
-	if isTemporary(&job.Spec) {
-		return job.Spec.Project() != "" && !isTagKnown // it has created the data, or is the first to use it
+	known := usesOfTag(uses, job.Spec.Image)
+	if !isTemporary(&job.Spec) {
+		return job.Spec.Project() != "" || len(known) > 0
 	}
-	return job.Spec.Project() != "" || isTagKnown
+
+	// A one-off command counts if it is the first to use the data, or runs another image on it while no service does.
+	outranks := func(use record.ImageUse) bool {
+		user := m.index.Job(use.Job)
+		return use.Digest == job.Spec.Digest || user != nil && !user.Removed
+	}
+	return job.Spec.Project() != "" && !slices.ContainsFunc(known, outranks)
 }
 
 // hasUse reports whether the uses have the job with the image of this version.

@@ -64,9 +64,10 @@ func (s Stock) Has(digest string) bool {
 	return slices.ContainsFunc(s.Images, func(h Held) bool { return h.is(name{digest: digest}) })
 }
 
-// IsLocal reports whether the digest is the ID of an image that came from no registry.
-func (s Stock) IsLocal(digest string) bool {
-	return slices.ContainsFunc(s.Images, func(h Held) bool { return h.ID == digest && len(h.Digests) == 0 })
+// IsLocal reports whether the digest that a node has found for a tag is the ID of an image that came from no registry. Only that
+// node can tell: in the containerd store, another one may list an image from "docker pull" in the same way.
+func (s Stock) IsLocal(node, digest string) bool {
+	return slices.ContainsFunc(s.Images, func(h Held) bool { return h.Node == node && h.ID == digest && len(h.Digests) == 0 })
 }
 
 // WasPushed reports whether an image other than the one with that digest was pushed under the tag after the given time.

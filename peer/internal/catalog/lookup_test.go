@@ -54,3 +54,15 @@ func TestWasPushed(t *testing.T) {
 		}
 	}
 }
+
+func TestIsLocal(t *testing.T) {
+	stock := catalog.Stock{Images: []catalog.Held{held("n1", "1", 1, "app:1"), held("n1", "2", 1, "app:2 @b")}}
+	for _, tt := range []struct {
+		node, id string
+		want     bool
+	}{{"n1", "1", true}, {"n2", "1", false}, {"n1", "2", false}} {
+		if got := stock.IsLocal(tt.node, hash(tt.id)); got != tt.want {
+			t.Errorf("image %s on %s: got %t, want %t", tt.id, tt.node, got, tt.want)
+		}
+	}
+}

@@ -72,11 +72,16 @@ func (rq *Requests) askNearData(ctx context.Context, dataNode api.NodeID) catalo
 	return rq.parts.ImageLister.askNodesForImages(ctx, func(id api.NodeID) bool { return id == dataNode || id == rq.state.ID })
 }
 
+// isPushed reports whether this node has resolved the planned job's tag to an image that a user has pushed.
+func (rq *Requests) isPushed(stock catalog.Stock, planned *api.Job) bool {
+	return stock.IsLocal(rq.state.View().NameOf(rq.state.ID), planned.Digest)
+}
+
 // taggedImage returns the image that has the planned job's tag on the node of a trace, or nil if that does not decide the job's image.
 func (rq *Requests) taggedImage(ctx context.Context, planned *api.Job, trace volumes.ImageTrace) *api.DataImage {
 	stock := rq.askNearData(ctx, trace.Node)
-	if stock.IsLocal(planned.Digest) {
-		return nil // a user has pushed the image that the tag means now
+	if rq.isPushed(stock, planned) {
+		return nil
 	}
 
 	digest, created := stock.Tagged(rq.state.View().NameOf(trace.Node), planned.Image, planned.Digest)
@@ -100,7 +105,7 @@ func (rq *Requests) checkImage(ctx context.Context, planned *api.Job, dataNode a
 	}
 
 	stock := rq.askNearData(ctx, dataNode)
-	if stock.IsLocal(planned.Digest) || stock.WasPushed(planned.Image, last.Digest, last.Since) {
+	if rq.isPushed(stock, planned) || stock.WasPushed(planned.Image, last.Digest, last.Since) {
 		return nil
 	}
 	if stock.Has(last.Digest) {

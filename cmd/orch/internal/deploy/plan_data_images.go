@@ -79,6 +79,9 @@ func (pl *planner) keepImagesOfData(ctx context.Context, c console.Client) error
 		case isDecided:
 		case leader >= 0:
 			digest = leaders[leader].Digest
+			if newest := findings[leaders[leader].Name].newest; digest != "" && newest != "" && digest != newest {
+				pl.report.Notef("%s gets the same image as %s", s.Name, leaders[leader].Name)
+			}
 		case finding.canKeep(): // a deployed service has the tag
 			digest = finding.last.Digest
 			pl.reportDataImage(*s, finding)

@@ -77,7 +77,7 @@ func TestDataKeepsItsImage(t *testing.T) {
 				h.want("rm -f shop-db", exit.Done)
 
 				h.want("deploy --dry-run", exit.Done, keptImage, newerImage)
-				h.want("compose up -d", exit.Done, keptImage, newerImage)
+				h.want("compose up -d", exit.Done, keptImage, newerImage, "worker gets the same image as shop-db")
 				h.wantDigests("1")
 				h.wantDigest("shop-web", "4")
 
@@ -97,11 +97,13 @@ func TestUpgradesAfterDown(t *testing.T) {
 		"compose down; compose pull db; compose up -d",
 		"compose pull; compose down; compose up -d",
 		"compose down -v; compose up -d",
+		"compose down; compose run -d --pull always db; compose down --remove-orphans; compose up -d",
 	} {
 		t.Run(lines, func(t *testing.T) {
 			withMovedTag(t, 1, "data", func(h *hookCluster, _ *fake.Registry) {
 				for line := range strings.SplitSeq(lines, "; ") {
 					h.want(line, exit.Done)
+					h.Pass(2 * time.Second)
 				}
 				h.wantDigests("2")
 			})
@@ -130,6 +132,13 @@ func TestOtherImagesAfterDown(t *testing.T) {
 			registry.Pulled = nil
 			h.want("deploy", exit.Done, "warning: the image that last ran on the data of db", "is gone")
 			h.wantDigests("2")
+		},
+		"slow registry": func(h *hookCluster, registry *fake.Registry) {
+			registry.Takes = 10 * time.Second
+			registry.Pulled = append(registry.Pulled, runtime.ListedImage{ID: digestOf("b"), Digests: []string{"web@" + digestOf("3")}})
+			h.want("deploy", exit.Done, keptImage, newerImage)
+			h.wantDigests("1")
+			h.wantDigest("shop-web", "4")
 		},
 		"only in the registry": func(h *hookCluster, registry *fake.Registry) {
 			registry.Pulled = nil
