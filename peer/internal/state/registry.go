@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	cerrdefs "github.com/containerd/errdefs"
+
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -64,7 +66,9 @@ func (s *State) AskRegistry(ctx context.Context, ch *change.Change, err error) (
 	ch.LookupError = failure.Error()
 	s.Log.WithField("job", ch.Name).WithField("image", ask.Image).WithError(failure).
 		Info("failed to resolve the image in a registry; using the job's existing digest, an image pulled earlier, or the tag on each node")
-	ch.Digest = findPulled()
+	if !cerrdefs.IsNotFound(failure) { // a registry that has withdrawn the tag is not down
+		ch.Digest = findPulled()
+	}
 	return true, failure
 }
 

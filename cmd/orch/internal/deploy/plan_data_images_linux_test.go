@@ -140,6 +140,13 @@ func TestOtherImagesAfterDown(t *testing.T) {
 			h.wantDigests("1")
 			h.wantDigest("shop-web", "4")
 		},
+		"withdrawn tag": func(h *hookCluster, registry *fake.Registry) {
+			delete(registry.Digests, "db:1")
+			h.want("run -d --name cache db:1", exit.Done)
+			if got := h.job("cache").Digest; got != "" {
+				h.T.Errorf("got the digest %s, want none", got)
+			}
+		},
 		"only in the registry": func(h *hookCluster, registry *fake.Registry) {
 			registry.Pulled = nil
 			registry.Digests["db:1@"+digestOf("1")] = digestOf("1")
