@@ -48,3 +48,14 @@ func (p *Project) networksWithoutIPv4() (paths [][]string) {
 	}
 	return paths
 }
+
+// uncloudPorts returns the paths of each x-ports, except in services that already have x-orch-domains.
+func (p *Project) uncloudPorts() (paths [][]string) {
+	for _, name := range p.ServiceNames() {
+		s := p.Services[name]
+		if s.Extensions["x-ports"] != nil && s.Extensions["x-orch-domains"] == nil {
+			paths = append(paths, []string{"services", name, "x-ports"})
+		}
+	}
+	return paths
+}

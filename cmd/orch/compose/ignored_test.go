@@ -19,6 +19,8 @@ func TestKeysWithAnEffectInComposeWarn(t *testing.T) {
 		{"networks: {default: {use_service_name_alias: true}}", "", ""},
 		{"networks: {default: {gw_priority: 1}}", "", "services.web.networks.default.gw_priority"},
 		{"build: {dockerfile_inline: FROM scratch, cache_to: [type=inline]}", "", "services.web.build.cache_to"},
+		{"x-ports: ['shop.example.org:80/https']", "", "services.web.x-ports"},
+		{"x-ports: ['shop.example.org:80/https'], x-orch-domains: ['shop.example.org:80']", "", ""},
 		{"", "networks: {default: {enable_ipv4: false}}", "networks.default.enable_ipv4"},
 		{"", "networks: {default: {enable_ipv4: true}}", ""},
 		{"", "networks: {default: {attachable: true}}", "networks.default.attachable"},
@@ -32,6 +34,30 @@ func TestKeysWithAnEffectInComposeWarn(t *testing.T) {
 		}
 		if got := strings.Join(keys, " "); got != tt.want {
 			t.Errorf("%s%s: got warnings of %q, want %q", tt.service, tt.top, got, tt.want)
+		}
+	}
+}
+
+func TestScheduledRunsIgnoreOtherJobs(t *testing.T) {
+	const (
+		nightly = "x-orch-schedule: '0 3 * * *'"
+		cron    = "triggers: {schedule: [{cron: '0 3 * * *'}]}"
+		after   = "depends_on: {dump: {condition: service_completed_successfully}}"
+	)
+	for _, tt := range []struct{ file, want string }{
+		{"services: {dump: {image: x, " + nightly + "}, send: {image: x, " + nightly + ", " + after + "}}", "services.send.depends_on.dump"},
+		{"jobs: {dump: {image: x, " + cron + "}, send: {image: x, " + cron + ", " + after + "}}", "jobs.send.depends_on.dump"},
+		{"services: {dump: {image: x, " + nightly + "}}\njobs: {send: {image: x, " + cron + ", " + after + "}}", "jobs.send.depends_on.dump"},
+		{"services: {dump: {image: x}, send: {image: x, " + nightly + ", " + after + "}}", ""},
+	} {
+		var keys []string
+		for _, f := range planOf(t, tt.file).Findings {
+			if strings.HasPrefix(f.Text, "ignored for scheduled runs") {
+				keys = append(keys, f.Key)
+			}
+		}
+		if got := strings.Join(keys, " "); got != tt.want {
+			t.Errorf("%s: got warnings of %q, want %q", tt.file, got, tt.want)
 		}
 	}
 }

@@ -99,9 +99,18 @@ func (p part) finishJob(t *types.TriggerConfig) {
 			p.warn(at("missed_fires"), "ignored: if runs were missed because no node was up, the latest one is run late")
 		}
 	}
-	for _, other := range sorted(p.DependsOn) {
-		if p.derived[other].triggers != nil && len(t.Schedule) > 0 {
-			p.warn(p.at("depends_on", other), "ignored for scheduled runs: they do not start other jobs")
+}
+
+// warnOfScheduledDependencies warns of each job or scheduled service that a scheduled service depends on.
+func (p part) warnOfScheduledDependencies() {
+	if p.job.Schedule == "" {
+		return
+	}
+
+	for _, name := range sorted(p.DependsOn) {
+		other := part{maker: p.maker, ServiceConfig: p.Services[name]}
+		if p.derived[name].triggers != nil || len(other.extension("x-orch-schedule")) > 0 {
+			p.warn(p.at("depends_on", name), "ignored for scheduled runs: they do not start other jobs")
 		}
 	}
 }

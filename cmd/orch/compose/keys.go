@@ -115,6 +115,8 @@ var keys = []key{
 	honoured("services.x-orch-domains",
 		"domains that every node serves over HTTPS, with the container port, such as `[shop.example.org:8080]`, or mappings with `name` and options such as a login. See [domains](domains.md)").
 		becomes("domains").sets(part.domains),
+	ignored("services.x-ports", "this key is Uncloud's; use x-orch-domains for a domain, or ports for a host port").
+		onlyAt((*Project).uncloudPorts),
 	honoured("services.x-orch-on-partition",
 		"`freeze`: a task is not replaced while its node is unreachable. Use it for a database on a network volume, where two instances would corrupt the files").
 		becomes("on_partition").sets(part.onPartition),

@@ -33,8 +33,8 @@ func TestEveryKeyIsInTheTable(t *testing.T) {
 	})
 	for i, k := range keys {
 		isDerived := strings.HasPrefix(k.Path, "jobs.") || strings.HasPrefix(k.Path, "services.pre_start.")
-		isOurs := strings.Contains(k.Path, "x-orch-")
-		if !seen[k.Path] && !isDerived && !isOurs {
+		isExtension := strings.Contains(k.Path, "x-orch-") || k.Path == "services.x-ports"
+		if !seen[k.Path] && !isDerived && !isExtension {
 			t.Errorf("no file can have %s, or a key above it is not honoured", k.Path)
 		}
 		if slices.ContainsFunc(keys[:i], func(o compose.Key) bool { return o.Path == k.Path }) {

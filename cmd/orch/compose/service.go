@@ -75,6 +75,7 @@ func (m *maker) service(c types.ServiceConfig) Service {
 	p.secrets()
 	p.checkEngineClient()
 	p.finishDerived()
+	p.warnOfScheduledDependencies()
 	p.validate()
 	return s
 }
