@@ -25,11 +25,34 @@ import (
 var dockerReads = regexp.MustCompile(`^(PATH|HOME|TMPDIR|SSH_AUTH_SOCK|SSL_CERT_(FILE|DIR)|LD_\w+|GODEBUG|(BUILDX|BUILDKIT|OTEL)_\w+` +
 	`|DOCKER_(HOST|CONFIG|CONTEXT|API_VERSION|TLS\w*|CERT_PATH|BUILDKIT|DEFAULT_PLATFORM|CONTENT_TRUST\w*))$`)
 
-// BuildArgs returns the arguments of the docker command that builds the image of s, and variables to add to its environment.
-// The values of build arguments go into the environment, since all users of the machine see the arguments of a program.
+// proxyVariable matches the variables that would send docker's own requests through a proxy that is meant for the steps of the build.
+var proxyVariable = regexp.MustCompile(`(?i)^(HTTPS?|ALL|NO)_PROXY$`)
+
+// BuildArgs returns the arguments of the docker command that builds the image of s, and variables to add to its environment. The values
+// of secrets and build arguments go into the environment, since all users of the machine see the arguments of a program.
 func (s Service) BuildArgs() (args, env []string) {
+	args, env = s.buildOptions(func(name, value string) bool {
+		hasLogin := strings.Contains(value, "@")
+		return dockerReads.MatchString(name) || proxyVariable.MatchString(name) && !hasLogin
+	})
+
+	// A secret gets a variable of its own, because a build argument or docker itself may use the name that it has in the files.
+	for i, arg := range args {
+		if value, isSecret := s.secrets[arg]; isSecret {
+			id, _, _ := strings.Cut(arg, ",env=")
+			variable := fmt.Sprint("ORCH_BUILD_SECRET_", i)
+			args[i] = id + ",env=" + variable
+			env = append(env, variable+"="+value)
+		}
+	}
+	return args, env
+}
+
+// buildOptions is like [Service.BuildArgs], without the values of secrets. The function inline reports whether the value of a build
+// argument goes on the command line.
+func (s Service) buildOptions(inline func(name, value string) bool) (args, env []string) {
 	b := s.Build
-	args = []string{"build", "--quiet", "--tag", s.Job.Image}
+	args = []string{"build", "--tag", s.Job.Image}
 	add := func(flag string, values ...string) {
 		for _, v := range values {
 			args = append(args, flag, v)
@@ -37,7 +60,7 @@ func (s Service) BuildArgs() (args, env []string) {
 	}
 	add("--tag", b.Tags...)
 	for _, name := range sorted(b.Args) {
-		if value := b.Args[name]; value != nil && dockerReads.MatchString(name) {
+		if value := b.Args[name]; value != nil && inline(name, *value) {
 			name += "=" + *value
 		} else if value != nil {
 			env = append(env, name+"="+*value)
@@ -47,10 +70,15 @@ func (s Service) BuildArgs() (args, env []string) {
 	for _, name := range sorted(b.Labels) {
 		add("--label", name+"="+b.Labels[name])
 	}
-	add("--add-host", b.ExtraHosts.AsList(":")...)
+	for _, host := range sorted(b.ExtraHosts) {
+		add("--add-host", types.HostsList{host: b.ExtraHosts[host]}.AsList(":")...)
+	}
 	add("--no-cache-filter", b.NoCacheFilter...)
 	add("--allow", b.Entitlements...)
-	for _, key := range b.SSH {
+	if b.Privileged {
+		add("--allow", "security.insecure")
+	}
+	for _, key := range slices.SortedFunc(slices.Values(b.SSH), func(a, b types.SSHKey) int { return cmp.Compare(a.ID, b.ID) }) {
 		add("--ssh", strings.TrimSuffix(key.ID+"="+key.Path, "="))
 	}
 	for _, name := range sorted(b.Ulimits) {
@@ -76,19 +104,24 @@ func (s Service) BuildArgs() (args, env []string) {
 }
 
 // SetBuildArgs gives all builds of the plan these arguments, which replace those of the same names in the files. Each is NAME=VALUE,
-// or NAME for the value of that variable in environment.
+// or NAME for the value of that variable in environment. If the variable is not set, the default in the Dockerfile applies.
 func (p *Plan) SetBuildArgs(args []string, environment types.Mapping) {
-	given := types.NewMappingWithEquals(args).Resolve(environment.Resolve).RemoveEmpty()
-	for _, s := range p.Builds() {
+	given := types.NewMappingWithEquals(args).Resolve(environment.Resolve)
+	for _, s := range p.candidates() {
+		if s.Build == nil {
+			continue
+		}
+
 		b := *s.Build
-		b.Args = types.MappingWithEquals{}.OverrideBy(b.Args).OverrideBy(given)
+		b.Args = types.MappingWithEquals{}.OverrideBy(b.Args).OverrideBy(given).RemoveEmpty()
 		s.Build = &b
+		s.findBases(p.ownImages) // an argument can name the base image
 	}
 }
 
-// buildInputs notes the arguments of docker build for what the build reads besides its context: secrets, and additional
-// contexts.
+// buildInputs notes what the build reads besides its context: secrets, additional contexts, and the project's own images.
 func (p part) buildInputs() {
+	p.made.secrets = map[string]string{}
 	for i, secret := range p.Build.Secrets {
 		from := p.Project.Secrets[secret.Source]
 		id := "id=" + cmp.Or(secret.Target, secret.Source)
@@ -96,23 +129,31 @@ func (p part) buildInputs() {
 		case from.File != "":
 			p.made.inputs = append(p.made.inputs, "--secret", id+",src="+from.File)
 		case from.Environment != "":
-			p.made.inputs = append(p.made.inputs, "--secret", id+",env="+from.Environment)
+			option := id + ",env=" + from.Environment
+			p.made.inputs = append(p.made.inputs, "--secret", option)
+			p.made.secrets[option] = cmp.Or(p.Project.Environment[from.Environment], from.Content) // Content covers an included .env
 		default:
 			p.refuse(p.at("build", "secrets", fmt.Sprint(i)), "the build reads secrets only from a file or an environment variable")
 		}
 	}
+
 	for _, name := range sorted(p.Build.AdditionalContexts) {
 		from := p.Build.AdditionalContexts[name]
 		if service, ok := strings.CutPrefix(from, types.ServicePrefix); ok {
-			i := slices.IndexFunc(p.plan.Services, func(s Service) bool { return s.Name == service })
-			if i < 0 {
+			image, ok := p.contextImage(service)
+			if !ok {
 				p.refuse(p.at("build", "additional_contexts", name), "service %s must be built before the service that uses it as a build context", service)
 				continue
 			}
-			from = "docker-image://" + p.plan.Services[i].Job.Image
+			from = "docker-image://" + image
+			p.made.contextImages = append(p.made.contextImages, image)
 		}
 		p.made.inputs = append(p.made.inputs, "--build-context", name+"="+from)
 	}
+
+	p.made.Tags = p.tagsOf(p.ServiceConfig)
+	p.made.instructions = p.dockerfiles[p.Name]
+	p.made.findBases(p.plan.ownImages)
 }
 
 // dockerfile returns where docker build finds the Dockerfile; - is stdin. A relative path begins at the
@@ -137,7 +178,10 @@ func (s Service) BuildHash() (string, error) {
 		return "", nil
 	}
 	sum := sha256.New()
-	args, env := s.BuildArgs()
+
+	// Deployed jobs carry this hash, so any change to these words rebuilds their images. That is why --quiet is still among them.
+	args, env := s.buildOptions(func(name, _ string) bool { return dockerReads.MatchString(name) })
+	args = slices.Insert(args, 1, "--quiet")
 	for _, word := range append(args, env...) { // the directory itself can be another one
 		fmt.Fprintf(sum, "%q", strings.ReplaceAll(word, b.Context, "."))
 	}

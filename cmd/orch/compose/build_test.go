@@ -1,10 +1,14 @@
 package compose_test
 
 import (
+	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/compose-spec/compose-go/v2/types"
 
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
@@ -39,11 +43,11 @@ secrets:
 	testkit.Write(t, filepath.Join(dir, "b.Dockerfile"), "")
 	p := read(t, dir, compose.Source{})
 	for i, want := range []string{
-		"build --quiet --tag shop-a --file DIR/src/Dockerfile DIR/src",
-		"build --quiet --tag registry.example.com/b:1 --build-arg BUILDKIT_INLINE_CACHE=1 --build-arg VERSION --target dev --no-cache --file DIR/b.Dockerfile DIR",
-		"build --quiet --tag shop-c --file - DIR",
-		"build --quiet --tag shop-e --file DIR/Dockerfile DIR",
-		"build --quiet --tag shop-d --ssh default --ulimit nofile=1024:1024 --secret id=token,src=DIR/token.txt --secret id=id,src=DIR/token.txt " +
+		"build --tag shop-a --file DIR/src/Dockerfile DIR/src",
+		"build --tag registry.example.com/b:1 --build-arg BUILDKIT_INLINE_CACHE=1 --build-arg VERSION --target dev --no-cache --file DIR/b.Dockerfile DIR",
+		"build --tag shop-c --file - DIR",
+		"build --tag shop-e --file DIR/Dockerfile DIR",
+		"build --tag shop-d --ssh default --ulimit nofile=1024:1024 --secret id=token,src=DIR/token.txt --secret id=id,src=DIR/token.txt " +
 			"--build-context base=docker-image://shop-e --build-context docs=/srv/docs --file Dockerfile git@example.com:shop.git",
 	} {
 		s := compose.Make(p).Services[i]
@@ -109,5 +113,124 @@ func TestBuildHash(t *testing.T) {
 	file("compose.yaml", "services:\n  web: {build: {context: ., no_cache: true}}\n")
 	if got := hash(); got != "" {
 		t.Errorf("without the cache: got %s, want none", got)
+	}
+}
+
+func TestValuesOfABuild(t *testing.T) {
+	const content = `services:
+  web:
+    build:
+      dockerfile_inline: FROM scratch
+      args: {TOKEN: public, UNSET: file, HTTP_PROXY: "http://proxy", HTTPS_PROXY: "http://me:pw@proxy"}
+      secrets: [token, key]
+secrets:
+  token: {environment: TOKEN}
+  key: {environment: KEY}
+`
+	dir := write(t, "compose.yaml", content)
+	testkit.Write(t, filepath.Join(dir, ".env"), "TOKEN=dotenv\nKEY=dotenv\n")
+	testkit.Write(t, filepath.Join(dir, ".dockerignore"), ".env\n")
+	build := func(environ ...string) (command, hash string) {
+		p := read(t, dir, compose.Source{Environ: environ})
+		plan := compose.Make(p)
+		plan.SetBuildArgs([]string{"UNSET"}, p.Environment)
+		args, env := plan.Services[0].BuildArgs()
+		return strings.Join(slices.Concat(env, args[:len(args)-1]), " "), plan.BuildHashes()["web"]
+	}
+
+	const want = "HTTPS_PROXY=http://me:pw@proxy TOKEN=public ORCH_BUILD_SECRET_10=dotenv ORCH_BUILD_SECRET_12=shell " +
+		"build --tag shop-web --build-arg HTTPS_PROXY --build-arg HTTP_PROXY=http://proxy --build-arg TOKEN " +
+		"--secret id=token,env=ORCH_BUILD_SECRET_10 --secret id=key,env=ORCH_BUILD_SECRET_12 --file -"
+	got, hash := build("KEY=shell")
+	if got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+	if _, other := build("KEY=rotated"); other != hash {
+		t.Errorf("with another secret: got the hash %s, want %s", other, hash)
+	}
+}
+
+// TestBuildHashIsStable wants the hash that 0.8.0 has stored in deployed jobs. Another one would rebuild their images.
+func TestBuildHashIsStable(t *testing.T) {
+	const content = `services:
+  web:
+    build:
+      context: src
+      dockerfile_inline: FROM scratch
+      args: {V: "1", HTTP_PROXY: "http://proxy", BUILDKIT_INLINE_CACHE: 1}
+      secrets: [token]
+      extra_hosts: [a=192.0.2.1, b=192.0.2.2, c=192.0.2.3]
+      ssh: [a=/a, b=/b, default]
+secrets:
+  token: {environment: TOKEN}
+`
+	dir := write(t, "compose.yaml", content)
+	put(t, filepath.Join(dir, "src", "main.py"), "1", 0o644)
+	testkit.Must(t, os.Chmod(filepath.Join(dir, "src"), 0o755))
+	for range 10 { // the order of maps must not matter
+		plan := compose.Make(read(t, dir, compose.Source{Environ: []string{"TOKEN=x"}}))
+		if got, want := plan.BuildHashes()["web"], "865ddd90ee67d3629d15"; got != want {
+			t.Fatalf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestImagesUsed(t *testing.T) {
+	const shared = "FROM a AS Web\nFROM b AS tools\nFROM web AS worker\n"
+	for _, c := range []struct{ dockerfile, target, want string }{
+		{"from --platform=$BUILDPLATFORM a", "", "a"},
+		{"\ufeffFROM \\\r\n # b\r\n  a\r\n", "", "a"},
+		{"# escape=`\nFROM `\n a\nWORKDIR c:\\\nCOPY --from=b / /", "", "a b"},
+		{shared, "", "a"},
+		{shared, "tools", "b"},
+		{shared, "missing", ""},
+		{shared + "COPY --link --from=1 / /\nCOPY --from=c:1 / /", "", "a b c:1"},
+		{shared + "RUN --mount=type=bind,from=tools,target=/t --mount=from=c echo --from=d", "", "a b c"},
+		{"FROM a AS a\nCOPY --from=a / /", "", "a"},
+		{"ARG A=x GIVEN=y\nARG B=\"${A}-$GIVEN\"\nFROM ${B}:${TAG:-1}", "", "x-given:1"},
+		{"FROM a${GIVEN}", "", "a"},
+		{"FROM a\nRUN <<-'END' cat\nFROM b\n\tEND\nCOPY --from=c / /", "", "a c"},
+		{"FROM a\nRUN echo \"1 <<2 3\"\nCOPY --from=c / /", "", "a c"},
+		{"FROM a\nRUN python << END\nfrom os import path\nEND", "", "a"},
+		{"FROM\nCOPY --from=7 / /\n\\", "", ""},
+	} {
+		got := compose.ImagesUsed(c.dockerfile, c.target, types.NewMappingWithEquals([]string{"GIVEN=given"}))
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%q with the target %q: got %q, want %q", c.dockerfile, c.target, got, c.want)
+		}
+	}
+}
+
+func TestBasesAreBuiltFirst(t *testing.T) {
+	const content = `services:
+  app: {build: {dockerfile_inline: "FROM docker.io/library/shop-web:latest\nCOPY --from=extra:1 / /\nCOPY --from=shop-off / /"}}
+  cli: {build: {dockerfile_inline: FROM tools, additional_contexts: {tools: "service:tools"}}}
+  lib: {build: {dockerfile_inline: FROM scratch, tags: ["extra:1"]}}
+  off: {build: {dockerfile_inline: FROM scratch}, profiles: [build]}
+  own: {build: {dockerfile_inline: FROM nginx}, image: nginx}
+  tools: {build: {dockerfile_inline: FROM web, additional_contexts: {web: "service:web"}}, profiles: [build]}
+  web: {build: {dockerfile_inline: FROM scratch}}
+`
+	names := func(builds []*compose.Service) (all []string) {
+		for _, s := range builds {
+			all = append(all, s.Name)
+		}
+		return all
+	}
+	for service, want := range map[string]string{
+		"app": "builds [lib web app], declared [app], bases [extra:1 shop-off shop-web]",
+		"cli": "builds [web tools cli], declared [web tools cli], bases [shop-tools]",
+		"own": "builds [own], declared [own], bases []",
+	} {
+		plan := planOf(t, content)
+		testkit.Must(t, plan.Select([]string{service}))
+		if len(plan.Services) != 1 || len(plan.Refused()) > 0 {
+			t.Fatalf("%s: got the services %q and the errors %v, want only that service", service, plan.ServiceNames(), plan.Refused())
+		}
+
+		got := fmt.Sprintf("builds %v, declared %v, bases %v", names(plan.Builds()), names(plan.DeclaredBuilds()), plan.Services[0].Bases)
+		if got != want {
+			t.Errorf("%s: got %s, want %s", service, got, want)
+		}
 	}
 }

@@ -3,6 +3,9 @@ package compose
 // Visit goes through all keys that a project has.
 var Visit = visit
 
+// ImagesUsed returns the images that a Dockerfile reads.
+var ImagesUsed = imagesUsed
+
 // Key is an entry of the table of keys, in words.
 type Key struct{ Path, Support, Note string }
 

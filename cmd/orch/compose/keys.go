@@ -157,7 +157,7 @@ var keys = []key{
 	honoured("services.secrets.mode", ""),
 
 	honoured("services.build",
-		"the image is built on the host where you run `orch deploy`, and copied to the nodes. It is rebuilt only if the files or options change, or with `--build`. If there is no Dockerfile, or with `--no-build`, the image is used as it is"),
+		"the image is built on the host where you run `orch deploy`, and copied to the nodes. It is [rebuilt](compose.md#builds) only if its inputs change, or with `--build`. If there is no Dockerfile, or with `--no-build`, the image is used as it is"),
 	honoured("services.build.context", ""),
 	honoured("services.build.dockerfile", ""),
 	honoured("services.build.dockerfile_inline", ""),
@@ -183,7 +183,7 @@ var keys = []key{
 	honoured("services.build.additional_contexts", "Requires Docker's buildx plugin"),
 	honoured("services.build.entitlements", "Requires Docker's buildx plugin"),
 	refused("services.build.isolation", "orch runs Linux containers"),
-	refused("services.build.privileged", "build the image yourself, and set image"),
+	honoured("services.build.privileged", "Requires Docker's buildx plugin, and a builder that allows `security.insecure`"),
 	honoured("services.build.secrets", "from a file or an environment variable. Requires Docker's buildx plugin"),
 	honoured("services.build.secrets.source", ""),
 	honoured("services.build.secrets.target", ""),

@@ -53,6 +53,7 @@ type Project struct {
 	manualJobs  types.Services            // the jobs without a schedule that the command does not need
 	distributed map[mountUse]distribution // the bind mounts whose content can be sent to all machines
 	private     map[bindMount]string      // for a bind mount that is not distributed, the private file that prevents it
+	dockerfiles map[string]string         // the content of each service's Dockerfile
 	missing     map[string]bool           // files of secrets and configs that do not exist
 }
 
@@ -121,6 +122,7 @@ func (p *Project) adapt(s Source) {
 	p.findDistributed()
 	p.findValues()
 	p.dropBuilds()
+	p.readDockerfiles()
 	p.dropDefaults()
 }
 

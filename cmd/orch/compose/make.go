@@ -27,6 +27,8 @@ type Plan struct {
 	// WantedHere has the named volumes of disabled services that write to a path of the project's node, as a backup does. Those services
 	// can run later only if these volumes are on that node.
 	WantedHere []string
+
+	ownImages []string // the names of all images that the files can build, also in profiles that are not enabled
 }
 
 // Jobs returns the jobs of the services.
@@ -57,6 +59,9 @@ type Service struct {
 	Finds     []string           // the services whose containers it looks for on its own machine, as a proxy does
 	Platform  string             // of the machines that can run it, as the file has it; "" means all
 
+	Tags  []string // the names that Build gives the image
+	Bases []string // the project's own images that Build uses, as in FROM or COPY --from
+
 	StepOf string // the service of whose pre_start this is a step, or ""; steps follow their service in the plan, in their order
 	IsJob  bool   // the files have it below jobs
 
@@ -69,6 +74,10 @@ type Service struct {
 	parent  string        // see [derivation]
 	inputs  []string      // arguments of docker build, see [part.buildInputs]
 	earlier api.Resources // what earlier releases reserved for a task
+
+	contextImages []string          // the images of the services that are additional contexts of the build
+	instructions  string            // the content of the Dockerfile, or "" if it cannot be read here
+	secrets       map[string]string // the values of the build's secrets that come from variables, by their entry in inputs
 }
 
 // Here returns why the job of s can run only on the machine where orch deploy runs, or on that of the plan's NodeDir, or "" if it can
@@ -105,6 +114,7 @@ type maker struct {
 	deployed   Deployed
 	migratable map[string]api.Volume // the named volumes that replace bind mounts, by their directory; see findMigratable
 	spellings  map[string]spelling   // see [Project.pathSpellings]; nil without a NodeDir
+	building   []string              // the services that contextImage is adding as builders
 }
 
 // Make returns the jobs, secrets and findings for the project p. The plan can be deployed only if [Plan.Refused] is empty.
@@ -118,6 +128,7 @@ func MakeFor(p *Project, deployed Deployed) Plan {
 	m.resolveNetworkOwners()
 	m.useNodeDir()
 	m.findMigratable()
+	m.findOwnImages()
 	taken := map[string]string{}
 	for _, name := range m.order() {
 		m.warnOfNestedKeys(p.Services[name])

@@ -54,7 +54,7 @@ func (p *Plan) selectWith(names []string, needs func(s, other Service) bool) err
 func (p *Plan) Keep(keep map[string]bool) {
 	kept := slices.DeleteFunc(slices.Clone(p.Services), func(s Service) bool { return !keep[s.Name] })
 	var builders []Service
-	for _, s := range buildsFor(kept, p.candidates()) {
+	for _, s := range buildsFor(kept, p.candidates(), Service.usesImageOf) {
 		if !keep[s.Name] {
 			builders = append(builders, *s)
 		}
@@ -87,11 +87,18 @@ func (s Service) BuildsFor(other Service) bool {
 
 // Builds returns the services and builders of the plan that have a build, each after those from whose images it is built.
 func (p *Plan) Builds() []*Service {
-	return buildsFor(p.Services, p.candidates())
+	return buildsFor(p.Services, p.candidates(), Service.usesImageOf)
 }
 
-// buildsFor returns those of all whose builds are needed for the images of services, each after those from whose images it is built.
-func buildsFor(services []Service, all []*Service) (builds []*Service) {
+// DeclaredBuilds is like [Plan.Builds], without the builds that are needed only because a Dockerfile names their image. These are the
+// images that docker compose build makes.
+func (p *Plan) DeclaredBuilds() []*Service {
+	declared := buildsFor(p.Services, p.candidates(), func(s, base Service) bool { return s.builtFrom(base.Name) })
+	return slices.DeleteFunc(p.Builds(), func(s *Service) bool { return !slices.Contains(declared, s) })
+}
+
+// buildsFor returns those of all whose builds are needed for the images of services, each after the bases that it uses.
+func buildsFor(services []Service, all []*Service, uses func(s, base Service) bool) (builds []*Service) {
 	seen := map[string]bool{}
 	var add func(s *Service)
 	add = func(s *Service) {
@@ -100,7 +107,7 @@ func buildsFor(services []Service, all []*Service) (builds []*Service) {
 		}
 		seen[s.Name] = true
 		for _, base := range all {
-			if base.Build != nil && s.builtFrom(base.Name) {
+			if base.Build != nil && uses(*s, *base) {
 				add(base)
 			}
 		}

@@ -97,7 +97,8 @@ func takesValue(cmd *cobra.Command, word string) bool {
 	return f != nil && f.NoOptDefVal == ""
 }
 
-// cosmetic adds boolean flags that only change the look of docker compose's progress. They have no effect.
+// cosmetic adds boolean flags that only change the look of docker compose's progress. They have no effect, unless the command
+// passes them to [session.buildProgress].
 func cosmetic(f *pflag.FlagSet, names ...string) {
 	for _, name := range names {
 		long, short, _ := strings.Cut(name, ",")

@@ -33,6 +33,7 @@ from this host uses these images, unless their source files have changed.`,
 	refuse(f, "check", "no cluster is needed for this; run: docker compose build --check")
 	refuse(f, "print", "no cluster is needed for this; run: docker compose build --print")
 	return s.command(cmd, func(cmd *cobra.Command, services []string) error {
+		b.Progress = s.buildProgress(cmd, "quiet")
 		options := deploy.Options{Build: b, NoDeps: !withDependencies}
 		return s.unlessDry("build", func() error {
 			return s.invocation(cmd).deployer().Build(cmd.Context(), s.sourceOf(services), options, push)

@@ -120,8 +120,9 @@ func (r *run) prepare(s *session, cmd *cobra.Command, service string) (job api.J
 		return job, err
 	}
 
+	build := deploy.BuildOptions{Force: r.build, Progress: s.buildProgress(cmd, "quiet", "quiet-build", "quiet-pull")}
 	options := deploy.Options{
-		DryRun: s.dryRun, NoDeps: r.noDeps, Build: deploy.BuildOptions{Force: r.build}, Pull: pull,
+		DryRun: s.dryRun, NoDeps: r.noDeps, Build: build, Pull: pull,
 		WithoutData: r.withoutData, TakeOver: r.takeOver,
 	}
 	oneOff := deploy.OneOff{Source: s.sourceOf(nil), Service: service, Options: options, StartsDependencies: true}

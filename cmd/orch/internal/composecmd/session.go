@@ -44,7 +44,7 @@ func (s *session) register(f *pflag.FlagSet) {
 	f.StringArrayVar(&s.source.EnvFiles, "env-file", nil, "read Compose variables from `FILE` instead of .env")
 	f.BoolVar(&s.dryRun, "dry-run", false, "show what would be done, without changing anything")
 	f.StringVar(&s.ansi, "ansi", "", "`WHEN` to colour and redraw: auto, always or never")
-	f.StringVar(&s.progress, "progress", "", "progress `MODE`: auto or tty; plain, quiet and json print one line per change")
+	f.StringVar(&s.progress, "progress", "", "progress `MODE` of builds: auto, tty, plain, json or quiet; the last three also turn off redrawing")
 	f.Int("parallel", -1, "")
 	f.Lookup("parallel").Hidden = true
 	cosmetic(f, "compatibility", "all-resources", "no-ansi", "verbose")
@@ -94,6 +94,16 @@ func (s *session) begin(cmd *cobra.Command) (err error) {
 		s.piped, err = io.ReadAll(io.LimitReader(s.env.Stdin, maxStdin))
 	}
 	return err
+}
+
+// buildProgress returns how the command's builds show their progress. Each of quietFlags overrides --progress.
+func (s *session) buildProgress(cmd *cobra.Command, quietFlags ...string) deploy.BuildProgress {
+	for _, name := range quietFlags {
+		if quiet, _ := cmd.Flags().GetBool(name); quiet {
+			return deploy.ProgressQuiet
+		}
+	}
+	return deploy.BuildProgress(s.progress)
 }
 
 // sourceOf returns how the files are read for a command that names these services.

@@ -25,6 +25,7 @@ type up struct {
 	recreateDeps, removeOrphans     bool
 	withoutData, takeOver           bool
 	pull                            string
+	progress                        deploy.BuildProgress
 	waitTimeout, stopTimeout        seconds
 	scale                           []string
 	abortOnExit, abortOnFailure     bool
@@ -82,6 +83,7 @@ service that others wait for does not abort the command.`,
 		if err := u.check(); err != nil {
 			return err
 		}
+		u.progress = s.buildProgress(cmd, "quiet-build", "quiet-pull")
 
 		read := s.readOwn
 		if u.takeOver {
@@ -157,7 +159,8 @@ func (u *up) deployStep(p *project, pull deploy.PullPolicy) deployStep {
 	source.NoBuild = u.noBuild
 
 	return deployStep{source: source, timeout: u.waitTimeout, options: deploy.Options{
-		Build: deploy.BuildOptions{Force: u.build}, Pull: pull, Prune: u.removeOrphans || p.isSet("COMPOSE_REMOVE_ORPHANS"),
+		Build: deploy.BuildOptions{Force: u.build, Progress: u.progress},
+		Pull:  pull, Prune: u.removeOrphans || p.isSet("COMPOSE_REMOVE_ORPHANS"),
 		WaitHealthy: u.wait, NoRestart: u.aborts(), WithoutData: u.withoutData, TakeOver: u.takeOver,
 	}}
 }

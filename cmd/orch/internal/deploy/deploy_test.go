@@ -146,8 +146,9 @@ func TestDeployBuildsForAll(t *testing.T) {
 	clitest.Shop(t, "services:\n  web: {image: \"shop:dev\", build: {dockerfile_inline: FROM scratch, args: {PASS: s3cret}}}\n  worker: {image: \"shop:dev\"}\n")
 	const docker = `#!/bin/sh
 case "$1 $2" in
-"build --quiet") ;; # the builder keeps the image
-"build --load") [ "$PASS" = s3cret ] && echo sha256:feed ;;
+"image build") echo '      --load   Shorthand for "--output=type=docker"' ;;
+"build --load") [ "$PASS" = s3cret ] || exit 1 ;;
+"build "*) exit 1 ;; # the builder would keep the image
 *) echo sha256:0123456789abcdef ;;
 esac
 case "$*" in *s3cret*) exit 1 ;; esac

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -23,18 +24,18 @@ type engine struct {
 
 // output runs the docker command with args, and returns its stdout without surrounding white space.
 func (e engine) output(ctx context.Context, stdin io.Reader, args ...string) (string, error) {
-	return e.outputWith(ctx, nil, stdin, args...)
-}
-
-// outputWith is like output, and adds env to the environment of the command.
-func (e engine) outputWith(ctx context.Context, env []string, stdin io.Reader, args ...string) (string, error) {
 	var out strings.Builder
-	err := e.run(ctx, env, stdin, &out, args...)
+	err := e.run(ctx, stdin, &out, args...)
 	return strings.TrimSpace(out.String()), err
 }
 
-// run runs the docker command with env added to its environment, and writes its output to stdout.
-func (e engine) run(ctx context.Context, env []string, stdin io.Reader, stdout io.Writer, args ...string) error {
+// run runs the docker command, and writes its output to stdout.
+func (e engine) run(ctx context.Context, stdin io.Reader, stdout io.Writer, args ...string) error {
+	return e.runWith(ctx, nil, stdin, stdout, e.env.RawStderr(), args...)
+}
+
+// runWith is like run, adds env to the environment of the command, and writes its messages to stderr.
+func (e engine) runWith(ctx context.Context, env []string, stdin io.Reader, stdout, stderr io.Writer, args ...string) error {
 	name, err := exec.LookPath("docker")
 	if err != nil {
 		return errors.New("docker command not found; install Docker, or deploy from a host that has it")
@@ -43,12 +44,22 @@ func (e engine) run(ctx context.Context, env []string, stdin io.Reader, stdout i
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Stdin = stdin
 	cmd.Stdout = stdout
-	cmd.Stderr = e.env.RawStderr()
+	cmd.Stderr = stderr
 	cmd.Env = slices.Concat(e.env.Environ(), env)
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("docker %s: %w", args[0], err)
 	}
 	return nil
+}
+
+// hasBuildFlag reports whether docker build accepts the flag, which depends on the plugins and on DOCKER_BUILDKIT.
+func (e engine) hasBuildFlag(ctx context.Context, flag string) (bool, error) {
+	var help bytes.Buffer
+	if err := e.runWith(ctx, nil, nil, &help, &help, "image", "build", "--help"); err != nil {
+		_, _ = help.WriteTo(e.env.RawStderr())
+		return false, err
+	}
+	return slices.Contains(strings.Fields(help.String()), flag), nil
 }
 
 // importTree turns a directory that a service mounts read-only into a local Docker image, which can then be sent to the
@@ -115,7 +126,7 @@ func (e engine) hasSameContent(ctx context.Context, name, id string) bool {
 
 // saveTo writes the image with the given ID to the file using docker save, and opens the result as an archive.
 func (e engine) saveTo(ctx context.Context, id string, file *os.File) (*oci.Archive, error) {
-	if err := e.run(ctx, nil, nil, file, "save", id); err != nil {
+	if err := e.run(ctx, nil, file, "save", id); err != nil {
 		return nil, err
 	}
 	info, err := file.Stat()

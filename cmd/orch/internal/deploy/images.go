@@ -46,12 +46,16 @@ func (d Deployer) Build(ctx context.Context, source compose.Source, options Opti
 
 // buildAll builds the plan's images with the given build arguments, and records them for the next deploy.
 func (op *operation) buildAll(ctx context.Context, args []string, push bool) error {
-	builds := op.plan.Builds()
-	hashesWithoutArgs := output.Texts(builds, buildInputsHash)
-	op.plan.SetBuildArgs(args, op.files.project.Environment)
+	b := op.preparer.builder
+	hashesWithoutArgs := op.plan.BuildHashes()
+	b.hashes = hashesWithoutArgs
+	if len(args) > 0 {
+		op.plan.SetBuildArgs(args, op.files.project.Environment)
+		b.hashes = op.plan.BuildHashes()
+	}
 
-	for i, s := range builds {
-		note, err := op.preparer.builder.buildAhead(ctx, s, hashesWithoutArgs[i], push)
+	for _, s := range op.plan.DeclaredBuilds() {
+		note, err := b.buildAhead(ctx, s, hashesWithoutArgs[s.Name], push)
 		if err != nil {
 			return fmt.Errorf("cannot build the image of %s: %w", s.Name, err)
 		}
@@ -60,7 +64,7 @@ func (op *operation) buildAll(ctx context.Context, args []string, push bool) err
 		if alwaysRebuilt && len(args) > 0 {
 			op.report.Warnf("every deploy without --no-build rebuilds service %s; pass the same build arguments when you deploy", s.Name)
 		}
-		op.report.Notef("Built %s as %s", s.Name, s.Job.Image)
+		b.notef("Built %s as %s", s.Name, s.Job.Image)
 	}
 	return nil
 }

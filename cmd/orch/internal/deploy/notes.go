@@ -26,6 +26,8 @@ type builtNote struct {
 	Platform        string `json:"platform"`
 	Hash            string `json:"hash"`     // the hash of the build inputs
 	HashWithoutArgs string `json:"of_files"` // the same hash without the command line's build arguments
+
+	Bases map[string]string `json:"bases,omitempty"` // see [builder.baseContents]
 }
 
 func (builtNote) kind() string { return "built" }

@@ -55,6 +55,7 @@ type BuildOptions struct {
 	Force     bool     // also build the images whose files have not changed
 	NoCache   bool     // like Force, and without the cache of the builder
 	PullBases bool     // ask the registry for newer base images
+	Progress  BuildProgress
 }
 
 // forcesRebuild reports whether the options require rebuilding images even if their inputs are unchanged.

@@ -194,6 +194,7 @@ func (pr *preparer) prepareImages(ctx context.Context, c console.Client) error {
 		return err
 	}
 
+	pr.builder.hashes = pr.plan.BuildHashes()
 	elsewhere := pr.builder.imagesElsewhere(ctx, c)
 	inCluster := pr.clusterHasBuilds(ctx, c, elsewhere)
 	finalNames, err := pr.sendPrebuilt(ctx, c) // by image name in the Compose file
@@ -206,6 +207,10 @@ func (pr *preparer) prepareImages(ctx context.Context, c console.Client) error {
 		if err != nil {
 			return fmt.Errorf("cannot build the image of %s: %w", s.Name, err)
 		}
+		if !pr.plan.runsImageOf(s) {
+			continue
+		}
+
 		finalNames[s.Job.Image] = image
 		s.Job.Image = image
 		if inCluster && elsewhere[image] {
@@ -257,8 +262,13 @@ func (pr *preparer) clusterHasBuilds(ctx context.Context, c console.Client, else
 
 	// All images must qualify, because one image may be based on another.
 	for _, s := range pr.plan.Builds() {
+		hash := pr.builder.hashes[s.Name]
+		if hash != "" && !pr.plan.runsImageOf(s) {
+			continue // the hash of an image covers the inputs of its bases
+		}
+
 		old := pr.plan.stored[s.Job.Name]
-		if !isBuiltFrom(old, buildInputsHash(s)) || !pr.builder.suitsDeployed(ctx, s) {
+		if !isBuiltFrom(old, hash) || !pr.builder.suitsDeployed(ctx, s) {
 			return false
 		}
 		if !elsewhere[old.Image] && !connectedNodeHasImage(ctx, c, old.Image) {

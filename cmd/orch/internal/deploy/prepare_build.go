@@ -2,8 +2,9 @@ package deploy
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -24,58 +25,77 @@ type builder struct {
 	report output.Reporter
 
 	targets buildTargets
+	hashes  map[string]string // see [compose.Plan.BuildHashes]
+	chosen  []chosenImage     // in the order of the builds
+	canLoad *bool             // whether docker build has the flag --load; nil until the first build
 }
 
 // image returns the image name for a service that has a build section, building the image only if necessary. It also labels the job with
-// the hash of the build inputs. The inCluster flag indicates that the cluster still has the deployed image.
-func (b *builder) image(ctx context.Context, s *compose.Service, inCluster bool) (string, error) {
-	hash := buildInputsHash(s)
+// the hash of the build inputs. The inCluster flag indicates that the cluster still has the deployed images. In that case, the name is ""
+// for an image that is only a base of others, and that this machine lacks.
+func (b *builder) image(ctx context.Context, s *compose.Service, inCluster bool) (image string, err error) {
+	defer func() { b.chosen = append(b.chosen, chosenImage{service: *s, image: image}) }()
+	hash := b.hashes[s.Name]
 
 	// Prefer an image that a standalone build produced from the same inputs.
 	if note, ok := b.reusableBuild(ctx, s, hash); ok {
-		s.Job.Labels[api.LabelBuild] = note.Hash
+		s.Job.Labels[api.LabelBuild] = buildLabel(note.Hash, note.Bases)
 		return b.tag(ctx, s, note.ID)
-	}
-
-	if hash != "" {
-		s.Job.Labels[api.LabelBuild] = hash
 	}
 
 	// Reuse the deployed image if its inputs are unchanged. A rebuild could produce a different image and replace the tasks.
 	old := b.plan.stored[s.Job.Name]
-	if isBuiltFrom(old, hash) && !b.opts.forcesRebuild() {
+	if isBuiltFrom(old, hash) && !b.opts.forcesRebuild() && !hasOtherBases(old, b.baseContents(ctx, s.Bases)) {
 		available := inCluster || b.engine.hasName(ctx, old.Image)
 		if available && b.suitsDeployed(ctx, s) {
+			s.Job.Labels[api.LabelBuild] = old.Labels[api.LabelBuild]
 			return old.Image, nil
 		}
+	}
+	if inCluster && !b.plan.runsImageOf(s) {
+		return "", nil
 	}
 
 	id, err := b.build(ctx, s)
 	if err != nil {
 		return "", err
 	}
+	if hash != "" {
+		s.Job.Labels[api.LabelBuild] = buildLabel(hash, b.baseContents(ctx, s.Bases))
+	}
 	return b.tag(ctx, s, id)
+}
+
+// runsImageOf reports whether a service of the plan runs the image that s builds. Otherwise the image is only a base of others.
+func (p *plan) runsImageOf(s *compose.Service) bool {
+	return slices.ContainsFunc(p.Services, func(other compose.Service) bool { return other.Job.Image == s.Job.Image })
 }
 
 // isBuiltFrom reports whether the job's image was built from inputs with the given hash. An empty hash never matches.
 func isBuiltFrom(job api.Job, hash string) bool {
-	return hash != "" && job.Labels[api.LabelBuild] == hash
+	ofInputs, _, _ := strings.Cut(job.Labels[api.LabelBuild], "-") // see [buildLabel]
+	return hash != "" && ofInputs == hash
 }
 
 // buildAhead builds the service's image for "orch compose build", and optionally pushes it. It saves a note on this machine,
 // so that a later deploy can reuse the image. The filesHash is the hash of the build inputs without the command line's build
 // arguments.
 func (b *builder) buildAhead(ctx context.Context, s *compose.Service, filesHash string, push bool) (builtNote, error) {
-	note := builtNote{HashWithoutArgs: filesHash, Hash: buildInputsHash(s), Platform: b.platformOf(s)}
+	note := builtNote{HashWithoutArgs: filesHash, Hash: b.hashes[s.Name], Platform: b.platformOf(s)}
 	id, err := b.build(ctx, s)
 	if err != nil {
 		return note, err
 	}
 	note.ID = id
+	note.Bases = b.baseContents(ctx, s.Bases)
 
 	namedInFile := s.Job.Image != s.Job.Name // by default, an image is named after its job
 	if push && namedInFile {
-		if err := b.engine.run(ctx, nil, nil, b.engine.env.RawStderr(), "push", s.Job.Image); err != nil {
+		progress := b.engine.env.RawStderr()
+		if b.progress() == ProgressQuiet {
+			progress = io.Discard
+		}
+		if err := b.engine.run(ctx, nil, progress, "push", s.Job.Image); err != nil {
 			return note, err
 		}
 	}
@@ -104,35 +124,41 @@ func (b *builder) reusableBuild(ctx context.Context, s *compose.Service, hash st
 		return note, false
 	}
 
+	// The note may name other bases than the files do, because a build argument can choose them.
+	for base, content := range b.baseContents(ctx, slices.Collect(maps.Keys(note.Bases))) {
+		if content != "" && content != note.Bases[base] {
+			return note, false
+		}
+	}
+
 	stillTagged := b.engine.hasImage(ctx, s.Job.Image, note.ID)
 	return note, stillTagged
 }
 
 // build runs docker build for a service, and returns the ID of the image.
 func (b *builder) build(ctx context.Context, s *compose.Service) (string, error) {
-	b.report.Notef("building the image of %s", s.Name)
+	if err := b.provideBases(ctx, s); err != nil {
+		return "", err
+	}
+
+	// A containerized builder exports the image only with --load, which docker rejects unless it builds with buildx.
+	if b.canLoad == nil {
+		canLoad, err := b.engine.hasBuildFlag(ctx, "--load")
+		if err != nil {
+			return "", err
+		}
+		b.canLoad = &canLoad
+	}
+
+	b.notef("building the image of %s", s.Name)
 	args, env := b.buildCommand(s)
-	printedHash, err := b.engine.outputWith(ctx, env, strings.NewReader(s.Build.DockerfileInline), args...)
+	err := b.engine.build(ctx, b.progress(), env, strings.NewReader(s.Build.DockerfileInline), args...)
 	if platform := b.platformOf(s); err != nil && platform != ownPlatform {
 		return "", fmt.Errorf("%w (the build is for %s: RUN steps need an emulator, or a host with that platform)", err, platform)
 	}
 	if err != nil {
 		return "", err
 	}
-
-	// A containerized builder exports the image only with --load.
-	if printedHash == "" {
-		withLoad := slices.Insert(args, 1, "--load")
-		printedHash, err = b.engine.outputWith(ctx, env, strings.NewReader(s.Build.DockerfileInline), withLoad...)
-		if err != nil {
-			return "", err
-		}
-	}
-	if printedHash == "" {
-		return "", errors.New("the builder did not load the image into Docker; to switch builders, run: docker buildx use default")
-	}
-
-	// The hash that docker build prints is not always the image ID.
 	return b.engine.imageID(ctx, s.Job.Image)
 }
 
@@ -149,8 +175,11 @@ func (b *builder) buildCommand(s *compose.Service) (args, env []string) {
 	if platform := b.platformOf(s); b.site.remote || platform != ownPlatform {
 		flags = append(flags, "--platform", platform)
 	}
+	if *b.canLoad {
+		flags = append(flags, "--load")
+	}
 
-	const flagsPosition = 2 // after "build --quiet"
+	const flagsPosition = 1 // after "build"
 	args, env = s.BuildArgs()
 	return slices.Insert(args, flagsPosition, flags...), env
 }
@@ -176,10 +205,3 @@ func (b *builder) tag(ctx context.Context, s *compose.Service, id string) (strin
 
 // buildTag matches the image names generated by [builder.tag].
 var buildTag = regexp.MustCompile(`:[0-9a-f]{12}$`)
-
-// buildInputsHash returns the hash of the service's build inputs, or "" if the image must be rebuilt every time. An
-// unreadable file also yields "", because the build either does not need the file or will report the error itself.
-func buildInputsHash(s *compose.Service) string {
-	hash, _ := s.BuildHash()
-	return hash
-}

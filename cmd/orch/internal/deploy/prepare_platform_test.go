@@ -33,7 +33,7 @@ func newMixedCluster(t *testing.T, file string) *mixedCluster {
 	c.dir = program(t, "docker", `#!/bin/sh
 log="${0%/*}/builds"
 case "$*" in
-"build --quiet --platform "*) echo "$4" >>"$log" ;;
+"build --platform "*) echo "$3" >>"$log" ;;
 build*) echo `+ofM1+` >>"$log" ;;
 *.Architecture*) exec tail -n 1 "$log" ;;
 images*) [ -s "$log" ] || exit 0 ;;

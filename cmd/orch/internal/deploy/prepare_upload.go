@@ -46,7 +46,7 @@ func (u *uploader) distributeImage(ctx context.Context, c console.Client, image,
 		if u.uploadNewLayers(ctx, c, load) {
 			return nil
 		}
-		return upload(ctx, c, load, func(w io.Writer) error { return u.engine.run(ctx, nil, nil, w, "save", id) })
+		return upload(ctx, c, load, func(w io.Writer) error { return u.engine.run(ctx, nil, w, "save", id) })
 	})
 }
 

@@ -1,0 +1,106 @@
+package scenarios_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
+)
+
+// everyBuildKey is a project whose build writes what it was given to the file /report. The values come from the file, the shell and .env.
+const everyBuildKey = `name: shop
+services:
+  base:
+    build: {context: ., dockerfile_inline: "FROM scratch\nCOPY busybox /bin/\nRUN [\"/bin/busybox\", \"--install\", \"/bin\"]"}
+  web:
+    image: web
+    build:
+      context: src
+      dockerfile: ../web.Dockerfile
+      target: ${STAGE}
+      additional_contexts: {base: "service:base", docs: ./docs}
+      args: {FILE: "a b=$$c", SHELL_: null, DOTENV: null, BOTH: "${BOTH}", UNSET: null, EMPTY: "", FLAG: file, GONE: file, TOKEN: arg}
+      secrets: [file, shell, dotenv, unset, {source: token, target: renamed}]
+      ssh: [deploy=./key]
+      labels: {from: "${DOTENV}", empty: ""}
+      tags: ["web:${BOTH}"]
+      extra_hosts: ["a=192.0.2.1", "a=192.0.2.2", "b=2001:db8::1"]
+      network: none
+      shm_size: 32m
+      ulimits: {nofile: {soft: 1000, hard: 2000}, nproc: 3000}
+      no_cache: true
+secrets:
+  file: {file: docs/index}
+  shell: {environment: SHELL_}
+  dotenv: {environment: DOTENV}
+  unset: {environment: UNSET}
+  token: {environment: TOKEN}
+`
+
+const reportingDockerfile = `FROM base AS wanted
+ARG FILE SHELL_ DOTENV BOTH UNSET=default EMPTY=default FLAG GONE=default TOKEN
+COPY --from=docs index /
+RUN --mount=type=secret,id=file --mount=type=secret,id=shell --mount=type=secret,id=dotenv --mount=type=secret,id=unset \
+    --mount=type=secret,id=renamed --mount=type=ssh,id=deploy \
+    { env | grep -v OTEL | grep -v TRACE | sort; grep -r . /run/secrets /index | sort; grep -w '[ab]' /etc/hosts | sort; ls /sys/class/net; \
+    df /dev/shm; ulimit -Sn; ulimit -Hn; ulimit -u; } >/report
+FROM base
+`
+
+func TestDockerBuildsAsCompose(t *testing.T) {
+	parallel(t)
+	ctx := deadline(t, 3*patience)
+	net := newNetwork(t)
+	busybox, _ := needBusyboxAndCompose(t)
+	m := net.machineWith(dockertest.Current, "m1", "203.0.113.1/24")
+	m.useBuildx(dockertest.Current)
+	m.agent(ctx, "orch start")
+
+	app := layeredApp{t, t.TempDir()}
+	for _, dir := range []string{"src", "docs"} {
+		must(t, os.Mkdir(filepath.Join(app.dir, dir), 0o755))
+	}
+	app.write("busybox", string(busybox))
+	app.write("docs/index", "docs\n")
+	app.write(".env", "STAGE=wanted\nDOTENV=dotenv\nBOTH=dotenv\nTOKEN='two\nlines'\n")
+	app.write("web.Dockerfile", reportingDockerfile)
+	app.write("compose.yaml", everyBuildKey)
+	m.must(app.in("ssh-keygen -q -t ed25519 -N '' -f key"))
+
+	// Both tools give a build the same inputs.
+	reports := map[string]string{}
+	for _, tool := range []string{"orch", "docker"} {
+		m.must(app.in("SHELL_=shell BOTH=shell " + tool + " compose build --build-arg FLAG=flag --build-arg GONE"))
+		reports[tool] = m.types(ctx, "docker run --rm --pull never --network none web:shell cat /report && "+
+			`docker inspect --format '{{range $k, $v := .Config.Labels}}{{println $k $v}}{{end}}' web | grep -v ^com.docker.compose`).stdout
+		m.must("docker rmi web web:shell")
+	}
+	if got, want := reports["orch"], reports["docker"]; got != want || !strings.Contains(got, "/run/secrets/dotenv:dotenv") {
+		t.Errorf("the build got:\n%s\nwant, as with docker compose:\n%s", got, want)
+	}
+
+	// A failed step shows its output in a quiet build, with JSON progress, and with the legacy builder.
+	app.write("src/compile", "echo main.c: syntax error; exit 1")
+	app.write("compose.yaml", `services: {web: {build: {context: src, dockerfile_inline: "FROM shop-base\nCOPY compile /\nRUN sh /compile"}}}`)
+	for _, line := range []string{"orch compose build -q", "orch compose --progress json build", "DOCKER_BUILDKIT=0 orch deploy"} {
+		got := m.types(ctx, app.in(line))
+		if got.code != 1 || got.stdout != "" || !strings.Contains(got.stderr, "main.c: syntax error") {
+			t.Errorf("%s: got %+v, want exit code 1 and the compiler's error on stderr", line, got)
+		}
+	}
+
+	// A service gets the new code of its base, whichever name sorts first.
+	app.write("compose.yaml", `name: shop
+x-quick: &quick {command: [sleep, 1d], stop_grace_period: 0s, deploy: {update_config: {monitor: 1s}}}
+services:
+  app: {<<: *quick, build: {context: docs, dockerfile_inline: FROM shop-code}}
+  web: {<<: *quick, image: shop-code, build: {context: src, dockerfile_inline: "FROM shop-base\nCOPY version /"}}
+`)
+	for _, version := range []string{"1", "2"} {
+		app.write("src/version", version)
+		m.must(app.in("orch deploy"))
+		m.prints(ctx, "orch exec shop-app cat /version", 1, version)
+	}
+}
