@@ -44,8 +44,8 @@ ARG FILE SHELL_ DOTENV BOTH UNSET=default EMPTY=default FLAG GONE=default TOKEN
 COPY --from=docs index /
 RUN --mount=type=secret,id=file --mount=type=secret,id=shell --mount=type=secret,id=dotenv --mount=type=secret,id=unset \
     --mount=type=secret,id=renamed --mount=type=ssh,id=deploy \
-    { env | grep -v OTEL | grep -v TRACE | sort; grep -r . /run/secrets /index | sort; grep -w '[ab]' /etc/hosts | sort; ls /sys/class/net; \
-    df /dev/shm; ulimit -Sn; ulimit -Hn; ulimit -u; } >/report
+    { env | grep -v OTEL | grep -v TRACE | sort; grep -r . /run/secrets /index | sort; grep -w '[ab]' /etc/hosts | sort; \
+    ls /sys/class/net; df /dev/shm; ulimit -Sn; ulimit -Hn; ulimit -u; } >/report
 FROM base
 `
 

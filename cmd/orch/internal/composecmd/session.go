@@ -44,7 +44,7 @@ func (s *session) register(f *pflag.FlagSet) {
 	f.StringArrayVar(&s.source.EnvFiles, "env-file", nil, "read Compose variables from `FILE` instead of .env")
 	f.BoolVar(&s.dryRun, "dry-run", false, "show what would be done, without changing anything")
 	f.StringVar(&s.ansi, "ansi", "", "`WHEN` to colour and redraw: auto, always or never")
-	f.StringVar(&s.progress, "progress", "", "progress `MODE` of builds: auto, tty, plain, json or quiet; the last three also turn off redrawing")
+	f.StringVar(&s.progress, "progress", "", "progress `MODE` of builds: auto, tty, plain, json or quiet; only auto and tty redraw")
 	f.Int("parallel", -1, "")
 	f.Lookup("parallel").Hidden = true
 	cosmetic(f, "compatibility", "all-resources", "no-ansi", "verbose")

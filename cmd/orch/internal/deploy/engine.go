@@ -52,14 +52,22 @@ func (e engine) runWith(ctx context.Context, env []string, stdin io.Reader, stdo
 	return nil
 }
 
-// hasBuildFlag reports whether docker build accepts the flag, which depends on the plugins and on DOCKER_BUILDKIT.
-func (e engine) hasBuildFlag(ctx context.Context, flag string) (bool, error) {
-	var help bytes.Buffer
-	if err := e.runWith(ctx, nil, nil, &help, &help, "image", "build", "--help"); err != nil {
-		_, _ = help.WriteTo(e.env.RawStderr())
-		return false, err
+// buildFeatures is what docker build supports, which depends on its version, its plugins and DOCKER_BUILDKIT.
+type buildFeatures struct {
+	load         bool // the flag --load, without which a containerized builder keeps the image to itself
+	jsonProgress bool
+}
+
+// readBuildFeatures reads the features of docker build from its help.
+func (e engine) readBuildFeatures(ctx context.Context) (*buildFeatures, error) {
+	var out bytes.Buffer
+	if err := e.runWith(ctx, nil, nil, &out, &out, "image", "build", "--help"); err != nil {
+		_, _ = out.WriteTo(e.env.RawStderr())
+		return nil, err
 	}
-	return slices.Contains(strings.Fields(help.String()), flag), nil
+
+	help := out.String()
+	return &buildFeatures{load: strings.Contains(help, " --load "), jsonProgress: strings.Contains(help, "rawjson")}, nil
 }
 
 // importTree turns a directory that a service mounts read-only into a local Docker image, which can then be sent to the
@@ -82,6 +90,9 @@ func (e engine) importTree(ctx context.Context, tree compose.Tree) error {
 
 // hasName reports whether the local engine has an image of that name. Unlike docker image inspect, it prints no error if not.
 func (e engine) hasName(ctx context.Context, name string) bool {
+	if compose.Repository(name) == name {
+		name += ":latest" // docker images would list every tag
+	}
 	known, err := e.output(ctx, nil, "images", "--quiet", name)
 	return err == nil && known != ""
 }

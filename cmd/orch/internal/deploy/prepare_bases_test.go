@@ -25,7 +25,7 @@ build*)
 	echo >>count
 	printf 'sha256:%012d%052d\n' "$(wc -l <count)" 0 >"images/$2"
 	echo "$2@$(cut -c19 images/shop-base)" >>builds ;;
-images*) cat "images/$last" 2>/dev/null || true ;;
+images*) case "$last" in *:*) cat "images/${last%:latest}" ;; *) cat "images/$last"* ;; esac 2>/dev/null || true ;;
 save*) echo layers ;;
 tag*) id=$(idOf "$2") && echo "$id" >"images/$3" ;;
 "image inspect")
@@ -126,4 +126,20 @@ func TestChangedBaseIsNoticedWithoutImages(t *testing.T) {
 		testkit.Must(t, os.RemoveAll(filepath.Join(dir, "images")))
 		wantBuilds(t, dir, step, func(args []string) clitest.Result { return deployTo(t, f, args[1:]...) })
 	}
+}
+
+func TestRemovedNameOfABaseIsRestored(t *testing.T) {
+	dir := shopWithBase(t, "")
+	f := newFarCluster()
+	deploy := func(args []string) clitest.Result {
+		result := deployTo(t, f, args[1:]...)
+		if strings.Contains(result.Err, "No such file") {
+			t.Errorf("got %s, want no error of docker", result.Err)
+		}
+		return result
+	}
+	wantBuilds(t, dir, baseStep{"", "deploy app web", "shop-base@1 shop-app@1"}, deploy)
+
+	testkit.Must(t, os.Remove(filepath.Join(dir, "images", "shop-base")))
+	wantBuilds(t, dir, baseStep{"app/a", "deploy app web", "shop-app@1"}, deploy)
 }

@@ -24,10 +24,10 @@ type builder struct {
 	notes  noteStore
 	report output.Reporter
 
-	targets buildTargets
-	hashes  map[string]string // see [compose.Plan.BuildHashes]
-	chosen  []chosenImage     // in the order of the builds
-	canLoad *bool             // whether docker build has the flag --load; nil until the first build
+	targets  buildTargets
+	hashes   map[string]string // see [compose.Plan.BuildHashes]
+	chosen   []chosenImage     // in the order of the builds
+	features *buildFeatures    // nil until the first build
 }
 
 // image returns the image name for a service that has a build section, building the image only if necessary. It also labels the job with
@@ -141,18 +141,22 @@ func (b *builder) build(ctx context.Context, s *compose.Service) (string, error)
 		return "", err
 	}
 
-	// A containerized builder exports the image only with --load, which docker rejects unless it builds with buildx.
-	if b.canLoad == nil {
-		canLoad, err := b.engine.hasBuildFlag(ctx, "--load")
+	if b.features == nil {
+		features, err := b.engine.readBuildFeatures(ctx)
 		if err != nil {
 			return "", err
 		}
-		b.canLoad = &canLoad
+		b.features = features
+	}
+
+	progress := b.progress()
+	if progress == ProgressJSON && !b.features.jsonProgress {
+		progress = ProgressPlain
 	}
 
 	b.notef("building the image of %s", s.Name)
 	args, env := b.buildCommand(s)
-	err := b.engine.build(ctx, b.progress(), env, strings.NewReader(s.Build.DockerfileInline), args...)
+	err := b.engine.build(ctx, progress, env, strings.NewReader(s.Build.DockerfileInline), args...)
 	if platform := b.platformOf(s); err != nil && platform != ownPlatform {
 		return "", fmt.Errorf("%w (the build is for %s: RUN steps need an emulator, or a host with that platform)", err, platform)
 	}
@@ -175,7 +179,7 @@ func (b *builder) buildCommand(s *compose.Service) (args, env []string) {
 	if platform := b.platformOf(s); b.site.remote || platform != ownPlatform {
 		flags = append(flags, "--platform", platform)
 	}
-	if *b.canLoad {
+	if b.features.load {
 		flags = append(flags, "--load")
 	}
 

@@ -13,6 +13,7 @@ import (
 func TestBuildProgress(t *testing.T) {
 	clitest.Shop(t, "services:\n  web: {build: {dockerfile_inline: FROM scratch}}\n")
 	program(t, "docker", `#!/bin/sh
+[ "$3" = --help ] && [ "$BUILDKIT_PROGRESS" != json ] && echo rawjson
 [ "$1" = build ] || exec echo sha256:0123456789abcdef
 echo "mode $BUILDKIT_PROGRESS"
 [ "$FAIL" ] || exit 0
@@ -33,6 +34,7 @@ exit 1
 		{"compose --progress tty build", "", false, "plain"},
 		{"compose build --progress plain", "quiet", true, "plain"},
 		{"compose --progress json build", "", false, "rawjson"},
+		{"compose build", "json", false, "plain"}, // with this value, the docker command is too old for JSON
 		{"compose --progress quiet up -d", "", false, ""},
 		{"compose --progress plain build -q", "", false, ""},
 		{"compose up -d", "", false, "plain"},
