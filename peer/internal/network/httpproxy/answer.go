@@ -17,7 +17,7 @@ func (p *Proxy) beginAnswer(resp *http.Response) error {
 	x := exchangeOf(resp.Request)
 	x.count(resp.StatusCode)
 	x.outcome.Status = resp.StatusCode
-	if x.route.Sticky {
+	if x.route.Sticky && !x.keepsTask {
 		x.stick()
 	}
 	x.addHeaders(resp.Header)

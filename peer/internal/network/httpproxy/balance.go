@@ -40,6 +40,8 @@ type exchange struct {
 	cookies  []string    // that the answer sets, besides those of the task
 	stuckTo  string      // the tag of the task that the client's cookie names, or ""
 
+	keepsTask bool // another version has answered in place of that task, and the cookie must not change
+
 	repeated bool  // it is sent again, though a task may have processed it
 	refusals int   // how often a task has said that it has not processed it
 	lastTask Task  // that it was sent to, or dialed for
@@ -75,8 +77,11 @@ func (x *exchange) isBodyWhole() bool {
 }
 
 // mayRepeat reports whether r can be sent again even if a task has processed it.
-func (x *exchange) mayRepeat(r *http.Request) bool {
-	return !x.repeated && x.body == nil && (r.Method == http.MethodGet || r.Method == http.MethodHead)
+func (x *exchange) mayRepeat(r *http.Request) bool { return !x.repeated && x.isRead(r) }
+
+// isRead reports whether r is a GET or HEAD without a body.
+func (x *exchange) isRead(r *http.Request) bool {
+	return x.body == nil && (r.Method == http.MethodGet || r.Method == http.MethodHead)
 }
 
 // opensStream reports whether r asks for a WebSocket or for server-sent events. Other long responses, such as downloads,
@@ -97,6 +102,9 @@ func (p dispatcher) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 		resp, err := x.try(r, to, x.candidates(backends))
+		if err == nil && resp.StatusCode == http.StatusNotFound {
+			return p.askOtherVersion(r, to, resp), nil
+		}
 		if err == nil || r.Context().Err() != nil {
 			return resp, err
 		}

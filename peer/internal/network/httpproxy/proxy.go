@@ -7,7 +7,8 @@
 //
 // Each request goes to the ready task with the fewest open requests. Connections are pooled by task, so one that is no longer ready gets
 // no request. While no task is ready, a request waits. After a failed dial it goes to another task. So it does if the task
-// says that it has not processed it. Otherwise only a GET or HEAD without a body is repeated, once.
+// says that it has not processed it. Otherwise only a GET or HEAD without a body is repeated, once. During an update, such a
+// request also goes to the other version after a 404, see assets.go.
 //
 // A route can have [Guards], which a request passes before any task sees it. They fail closed. On a site with a guard, a path is refused if
 // a task might read it as that of another route, see spelling.go. Headers that only a guard may set are deleted, see forged.go.

@@ -82,6 +82,8 @@ type route struct {
 	trial    *trial // nil if the job has no canaries
 	canaries []*backend
 	versions map[*backend]*versionLog
+
+	isUpdating bool // the tasks run several versions, and none is a canary
 }
 
 // hostName returns the name in the header Host, or in a handshake, as DNS compares it.

@@ -200,5 +200,8 @@ func (b builder) route(site string, r Route) *route {
 			to.canaries = append(to.canaries, b.backends[key])
 		}
 	}
+
+	versions := slices.Compact(slices.Collect(maps.Values(to.versions)))
+	to.isUpdating = len(versions) > 1 && r.Trial == ""
 	return to
 }
