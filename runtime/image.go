@@ -134,6 +134,10 @@ type CatalogDriver interface {
 // answer the same for an image that does not exist.
 var ErrRefused = errors.New("the registry refused the node's request")
 
+// ErrPullLimit is wrapped by the errors of drivers if a registry rejects a request because the node or its account has sent too many.
+// That says nothing about the image.
+var ErrPullLimit = errors.New("the registry's pull limit is reached")
+
 // RegistryDriver is a Driver that can ask registries about images.
 type RegistryDriver interface {
 	Driver
@@ -142,6 +146,6 @@ type RegistryDriver interface {
 	// that came from no registry. If the registry refuses the node, the error is ErrRefused.
 	Digest(ctx context.Context, image string) (string, error)
 	// UseLogins sets the function that returns the cluster's login for a registry. The driver uses that login if this node has no
-	// credentials of its own, or if the registry refuses them.
+	// credentials of its own, or if the registry refuses them. If the registry refuses that too, the driver tries without a login.
 	UseLogins(login func(registry string) (api.Login, bool))
 }

@@ -183,7 +183,8 @@ func slowToLink(t test) bool { return t.linksLibp2p && !t.in("cmd/orch/commands"
 
 // onClassicStore reports whether t also runs with the classic image store. These tests cover what differs between the stores.
 func onClassicStore(t test) bool {
-	return t.is("runtime/docker", "TestDigest", "TestTidy", "TestImagesAreCopied", "TestStaleLoginOfTheNode")
+	return t.is("runtime/docker", "TestDigest", "TestTidy", "TestImagesAreCopied", "TestStaleLoginOfTheNode",
+		"TestPublicImageWithWrongLogin")
 }
 
 // onOldestDocker reports whether t also runs on Docker 20.10. These tests cover the calls that differ between the API versions.

@@ -64,6 +64,38 @@ func TestStaleLoginOfTheNode(t *testing.T) {
 	}
 }
 
+// TestPublicImageWithWrongLogin has a registry that gives tokens to strangers but rejects a wrong password, as Docker Hub and ghcr.io do.
+func TestPublicImageWithWrongLogin(t *testing.T) {
+	cli := dockertest.Client(t)
+	r := rig{cli: cli, cluster: dockertest.Cluster(t, cli)}
+	registry := newRegistry(t, r)
+	registry.mu.Lock()
+	registry.hasTokens = true
+	registry.mu.Unlock()
+
+	t.Setenv("DOCKER_CONFIG", t.TempDir())
+	d := newDriver(t, docker.Config{Cluster: r.cluster, Node: node})
+	d.UseLogins(func(string) (api.Login, bool) { return api.Login{Username: "u", Password: "typo"}, true })
+	spec := runtime.Spec{Image: registry.push("app:1"), Pull: "missing"}
+
+	if _, err := d.Digest(t.Context(), spec.Image); err != nil {
+		t.Errorf("Digest: %v", err)
+	}
+	if err := d.Prepare(t.Context(), spec, nil); err != nil {
+		t.Errorf("Prepare: %v", err)
+	}
+
+	fails := func(image string, kind error, words string) {
+		t.Helper()
+		err := d.Prepare(t.Context(), runtime.Spec{Image: image, Pull: "missing"}, nil)
+		if !errors.Is(err, kind) || !says(err, "refused the cluster's login") || !says(err, words) {
+			t.Errorf("%s: got %v, want %q with the refused login and %q", image, err, kind, words)
+		}
+	}
+	fails(registry.push("private:1"), runtime.ErrRefused, "orch login "+registry.host)
+	fails(registry.push("popular:1"), runtime.ErrPullLimit, "to raise the limit: orch login "+registry.host)
+}
+
 func TestCredentialHelpers(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("DOCKER_CONFIG", dir)

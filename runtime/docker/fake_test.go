@@ -320,9 +320,10 @@ func TestPull(t *testing.T) {
 	d.UseLogins(func(string) (api.Login, bool) { return api.Login{Username: "all", Password: "new"}, true })
 	write(`{"auths":{"ghcr.io":{"auth":"dXNlcjpwYTpzcw=="}}}`)
 	given, err = start(`{"error":"denied: denied"}`)
-	if given.Username != "all" || !errors.Is(err, runtime.ErrRefused) ||
-		!strings.HasSuffix(err.Error(), "denied: denied (check the image name; to give all nodes access, run: orch login ghcr.io)") {
-		t.Errorf("the registry refuses the login of the node, and then that of the cluster: the last was %+v, and Start: %v", given, err)
+	if given.Username != "" || !errors.Is(err, runtime.ErrRefused) ||
+		!strings.HasSuffix(err.Error(), "ghcr.io refused the node's docker login and the cluster's login: denied: denied "+
+			"(check the image name; to give all nodes a valid login, run: orch login ghcr.io)") {
+		t.Errorf("the registry refuses both logins, and then a pull without one: the last was %+v, and Start: %v", given, err)
 	}
 	write(`{"auths":`) // of no use, and in nobody's way
 	if _, err = start(`{"status":"Pulling`); !says(err, "was interrupted") {

@@ -36,6 +36,7 @@ type aRegistry struct {
 	blobs     map[string][]byte // by digest; manifests too
 	manifests map[string]string // digests, by "name/tag"
 	password  string            // the only one that it accepts; "" if it needs no login
+	hasTokens bool              // it imitates Docker Hub, see withTokens
 }
 
 // newRegistry starts a registry. When the test ends, the images that came from it are removed from the engine of g.
@@ -63,7 +64,7 @@ func newRegistry(t *testing.T, g rig) *aRegistry {
 		w.Header().Set("Content-Length", fmt.Sprint(len(b)))
 		_, _ = w.Write(b) // the engine may have hung up
 	})
-	server := httptest.NewServer(r.withLogin(mux))
+	server := httptest.NewServer(r.withTokens(r.withLogin(mux)))
 	t.Cleanup(server.Close)
 	r.close = server.Close
 	r.host = strings.TrimPrefix(server.URL, "http://")
@@ -91,6 +92,37 @@ func (r *aRegistry) withLogin(next http.Handler) http.Handler {
 			w.WriteHeader(http.StatusUnauthorized)
 		default:
 			reply(w, http.StatusForbidden, `{"errors":[{"code":"DENIED","message":"denied"}]}`)
+		}
+	})
+}
+
+// withTokens returns a handler that demands a token once hasTokens is set. It issues tokens to strangers, and rejects every login. It
+// denies access to the repository "private", and has reached its pull limit for "popular".
+func (r *aRegistry) withTokens(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		r.mu.Lock()
+		hasTokens := r.hasTokens
+		r.mu.Unlock()
+
+		_, _, hasLogin := q.BasicAuth()
+		isPull := q.Method == http.MethodGet && strings.HasPrefix(q.URL.Path, "/v2/popular/manifests/")
+		switch {
+		case !hasTokens:
+			next.ServeHTTP(w, q)
+		case q.URL.Path == "/token" && (hasLogin || q.Method == http.MethodPost):
+			reply(w, http.StatusUnauthorized, `{"details":"incorrect username or password"}`)
+		case q.URL.Path == "/token":
+			reply(w, http.StatusOK, `{"token":"stranger"}`)
+		case q.Header.Get("Authorization") != "Bearer stranger":
+			w.Header().Set("WWW-Authenticate", `Bearer realm="http://`+q.Host+`/token",service="test"`)
+			w.WriteHeader(http.StatusUnauthorized)
+		case strings.HasPrefix(q.URL.Path, "/v2/private/"):
+			reply(w, http.StatusForbidden, `{"errors":[{"code":"DENIED","message":"denied"}]}`)
+		case isPull:
+			reply(w, http.StatusTooManyRequests,
+				`{"errors":[{"code":"TOOMANYREQUESTS","message":"You have reached your unauthenticated pull rate limit."}]}`)
+		default:
+			next.ServeHTTP(w, q)
 		}
 	})
 }

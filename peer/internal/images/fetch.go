@@ -124,7 +124,9 @@ func nowhereError(job, image string, pullErr error) error {
 	switch {
 	case pullErr == nil, IsFull(pullErr):
 		return pullErr // with pull "never", Start says what is wrong
-	case isPinned(image): // the image may have come from a push, or its registry may only be down or limited
+	case errors.Is(pullErr, runtime.ErrPullLimit):
+		return pullErr // it has its own advice
+	case isPinned(image): // the image may have come from a push, or its registry may only be down
 		return fmt.Errorf("no node has image %s, and the pull failed (%w); if it is not from a registry, %s", name, pullErr, Advice(job, image))
 	}
 	return fmt.Errorf("%w; image not found on any node either: %s", pullErr, Advice(job, image))

@@ -32,7 +32,10 @@ func (withRegistry) UseLogins(func(string) (api.Login, bool)) {}
 
 func (withRegistry) HasImage(string) bool { return false }
 
-func (withRegistry) Prepare(context.Context, runtime.Spec, func(api.TaskState, string)) error {
+func (withRegistry) Prepare(_ context.Context, spec runtime.Spec, _ func(api.TaskState, string)) error {
+	if strings.HasPrefix(spec.Image, "popular:") {
+		return errors.Join(runtime.ErrNoImage, runtime.ErrPullLimit)
+	}
 	return errNotPublic
 }
 
@@ -65,6 +68,12 @@ func TestMissing(t *testing.T) {
 		err := all[0].Fetch(t.Context(), "backup", runtime.Spec{Image: image}, func(api.TaskState, string) {})
 		if !errors.Is(err, runtime.ErrNoImage) || !strings.Contains(err.Error(), "orch image push pruned:1") {
 			t.Errorf("fetch %s: %v, want ErrNoImage with the advice to push it", image, err)
+		}
+	}
+	for _, image := range []string{"popular:1", "popular:1@" + idOf(nil)} {
+		err := all[0].Fetch(t.Context(), "backup", runtime.Spec{Image: image}, func(api.TaskState, string) {})
+		if !errors.Is(err, runtime.ErrPullLimit) || strings.Contains(err.Error(), "push") {
+			t.Errorf("fetch %s: got %v, want the pull limit without advice to push", image, err)
 		}
 	}
 }

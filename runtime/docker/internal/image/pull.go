@@ -24,8 +24,8 @@ var noPlatform = regexp.MustCompile("no matching manifest for |no match for plat
 // progressEvery is how often to report the progress of a pull.
 const progressEvery = 500 * time.Millisecond
 
-// Pull pulls an image, for as long as ctx allows, and notes it for Tidy. It also tries without credentials, since most images need none.
-// It calls progress, unless that is nil. Unless ctx has ended, an error matches runtime.ErrNoImage.
+// Pull pulls an image, for as long as ctx allows, and notes it for Tidy. If a login is refused, it also tries without one. It calls
+// progress, unless that is nil. Unless ctx has ended, an error matches runtime.ErrNoImage.
 func (s *Store) Pull(ctx context.Context, name string, progress func(api.TaskState, string)) error {
 	tell := func(detail string) {
 		if progress != nil {

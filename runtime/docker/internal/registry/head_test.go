@@ -45,7 +45,7 @@ func TestHead(t *testing.T) {
 	for _, c := range []struct{ image, password, want string }{
 		{"open", "", digest}, {"bearer", "right", digest}, {"basic", "right", digest},
 		{"bearer", "wrong", "refused"}, {"bearer", "", "refused"}, {"basic", "wrong", "refused"}, {"basic", "", "refused"},
-		{"open:2", "", "tag not found"}, {"busy", "", "rate limit exceeded"}, {"mute", "", "no answer"},
+		{"open:2", "", "tag not found"}, {"busy", "", "limited"}, {"mute", "", "no answer"},
 	} {
 		var credentials Credentials
 		credentials.UseLogins(func(registry string) (api.Login, bool) {
@@ -59,6 +59,8 @@ func TestHead(t *testing.T) {
 		switch {
 		case errors.Is(err, runtime.ErrRefused):
 			got = "refused"
+		case errors.Is(err, runtime.ErrPullLimit):
+			got = "limited"
 		case errors.Is(err, ErrNoAnswer):
 			got = "no answer"
 		case err != nil:
