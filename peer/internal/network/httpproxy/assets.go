@@ -15,9 +15,43 @@ import (
 // otherVersionTime is how long a 404 is held back for the other version's response. The old version may hang, and be replaced for that.
 const otherVersionTime = 5 * time.Second
 
-// tasksOfOtherVersions returns the tasks that run another version than the given one. The route may be nil.
+// leavingTime is how long a replaced task is still asked after it has left its route, for the assets of its last pages. It gets its stop
+// signal then.
+const leavingTime = time.Second
+
+// A leavingTask has left its route, on which no task runs its version any more.
+type leavingTask struct {
+	*backend
+	version string
+	until   time.Time
+}
+
+// noteVersions finds out whether the new route r is in an update. Old is the route that it replaces, or nil.
 //
-// A job with canaries has none: the stable version would hide what a canary lacks, and a canary would get more than its share.
+// A job with canaries is not: the stable version would hide what a canary lacks, and a canary would get more than its share.
+func (r *route) noteVersions(old *route, t Table) {
+	if r.Trial != "" || len(r.versions) == 0 {
+		return
+	}
+	ready := map[string]bool{}
+	for _, log := range r.versions {
+		ready[log.hash] = true
+	}
+
+	if old != nil && old.Job == r.Job && old.Path == r.Path && old.Trial == "" {
+		now := time.Now()
+		leaving := slices.Clone(old.leaving)
+		for b, log := range old.versions {
+			leaving = append(leaving, leavingTask{b, log.hash, now.Add(leavingTime)})
+		}
+		r.leaving = slices.DeleteFunc(leaving, func(task leavingTask) bool {
+			return ready[task.version] || now.After(task.until) || t.Gone(task.key.Node)
+		})
+	}
+	r.isUpdating = len(ready) > 1 || len(r.leaving) > 0
+}
+
+// tasksOfOtherVersions returns the tasks that run another version than the given one. The route may be nil.
 func (r *route) tasksOfOtherVersions(version string) (others []*backend) {
 	if r == nil || r.Trial != "" || version == "" {
 		return nil
@@ -25,6 +59,11 @@ func (r *route) tasksOfOtherVersions(version string) (others []*backend) {
 	for _, b := range r.backends {
 		if log := r.versions[b]; log != nil && log.hash != version {
 			others = append(others, b)
+		}
+	}
+	for _, task := range r.leaving {
+		if task.version != version && time.Now().Before(task.until) {
+			others = append(others, task.backend)
 		}
 	}
 	return others

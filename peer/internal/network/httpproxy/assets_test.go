@@ -48,13 +48,22 @@ func TestVisitsKeepTheirScripts(t *testing.T) {
 	for _, h2c := range []bool{false, true} {
 		virtual(t, 100, func(t *testing.T, r *rig) {
 			r.apps("1a", "1b", "2a", "2b")
-			lost := 0
-			for _, ready := range [][]string{{"1a", "1b", "2a"}, {"1b", "2a"}, {"1b", "2a", "2b"}, {"2a", "2b"}} {
-				route := versioned(ready...)
+			ready := func(names ...string) {
+				route := versioned(names...)
 				route.H2C = h2c
 				r.routes(route)
+			}
+
+			// Each task is replaced while 50 visitors are between the page and its script.
+			lost := 0
+			ready("1a", "1b")
+			for _, next := range [][]string{{"2a", "1b"}, {"2a", "1b"}, {"2a", "2b"}, {"2a", "2b"}} {
+				var scripts []string
 				for range 50 {
-					script := strings.TrimPrefix(r.get(shop), "200 ")
+					scripts = append(scripts, strings.TrimPrefix(r.get(shop), "200 "))
+				}
+				ready(next...)
+				for _, script := range scripts {
 					if r.get(shop+script) != "200 code" {
 						lost++
 					}
@@ -108,6 +117,26 @@ func TestWhichNotFoundIsRepeated(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestReplacedVersionIsAskedBriefly(t *testing.T) {
+	virtual(t, 100, func(t *testing.T, r *rig) {
+		r.apps("1a", "2a")
+		r.routes(versioned("1a"))
+		r.routes(versioned("2a"))
+		time.Sleep(leavingTime / 2)
+		r.routes(versioned("2a"))
+		r.is("before the stop signal", r.get(shop+"app-1.js"), "200 code")
+
+		time.Sleep(leavingTime / 2)
+		r.is("after the stop signal", r.get(shop+"app-1.js"), "404")
+
+		withCanary := versioned("1a", "2a")
+		withCanary.Trial, withCanary.Canaries = "1", withCanary.Tasks[:1]
+		r.routes(withCanary)
+		r.routes(versioned("2a"))
+		r.is("after the rollback of a canary", r.get(shop+"app-1.js"), "404")
+	})
 }
 
 // stuckTo1a returns a sticky route to two versions, and the cookie that leads to the task 1a.

@@ -83,7 +83,8 @@ type route struct {
 	canaries []*backend
 	versions map[*backend]*versionLog
 
-	isUpdating bool // the tasks run several versions, and none is a canary
+	leaving    []leavingTask
+	isUpdating bool // these and the ready tasks run several versions, and none is a canary
 }
 
 // hostName returns the name in the header Host, or in a handshake, as DNS compares it.

@@ -139,6 +139,7 @@ func (b builder) site(s Site) *site {
 	for _, r := range withLoginRoutes(s.Routes) {
 		to := b.route(s.Name, r)
 		to.distrust = ofSite.and(b.distrustOfJob(r.Job))
+		to.noteVersions(b.routing.Load().sites.Get(s.Name).route(r.Path), b.table)
 		made.routes = append(made.routes, to)
 	}
 	slices.SortFunc(made.routes, func(a, b *route) int { return len(b.Path) - len(a.Path) })
@@ -200,8 +201,5 @@ func (b builder) route(site string, r Route) *route {
 			to.canaries = append(to.canaries, b.backends[key])
 		}
 	}
-
-	versions := slices.Compact(slices.Collect(maps.Values(to.versions)))
-	to.isUpdating = len(versions) > 1 && r.Trial == ""
 	return to
 }
