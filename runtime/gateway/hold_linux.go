@@ -59,11 +59,12 @@ func (g *client) Hold(serve func(runtime.HeldClient)) (io.Closer, error) {
 	h.queue, err = openQueue(namespace, h.port)
 	if err != nil {
 		listener.Close()
-		return nil, fmt.Errorf("cannot open a netfilter queue: %w", err)
+		return nil, fmt.Errorf("cannot open a netfilter queue, which needs the kernel module nfnetlink_queue: %w", err)
 	}
 	if err := writeHoldRules(namespace, g.addresses, h.port); err != nil {
 		h.Close()
-		return nil, fmt.Errorf("cannot add nftables rules, which need the kernel modules nft_socket, nft_tproxy and xt_NFQUEUE: %w", err)
+		return nil, fmt.Errorf("cannot add nftables rules, which need the kernel modules nft_socket, nft_tproxy, nft_compat and xt_NFQUEUE: %w",
+			err)
 	}
 
 	h.running.Go(h.acceptAll)

@@ -35,6 +35,20 @@ func TestUpdateWarnsOfStacking(t *testing.T) {
 	})
 }
 
+func TestPublishedPortWithoutListener(t *testing.T) {
+	const warning = "web is not listening on port 80, the target of published port 8081 (open ports: 3000)"
+	peertest.Test(t, peertest.Options{Nodes: 1, Driver: "docker"}, func(t *testing.T, c *peertest.Cluster) {
+		r := &parityRig{Cluster: c, dial: c.Nodes[0].Agent.ServeAPI(), dir: t.TempDir()}
+		r.Play(func(runtime.Spec) fake.Behaviour { return fake.Behaviour{Listens: []uint16{3000}} })
+		r.command("deploy <<< services: {web: {image: 'app:1', ports: ['8081:80']}}").Want(r.T, exit.Done, warning)
+
+		got := r.command("deploy <<< services: {web: {image: 'app:1', ports: ['8081:3000']}}").Want(r.T, exit.Done)
+		if strings.Contains(got.Err, "not listening") {
+			r.T.Errorf("with the right port: got %q, want no warning", got.Err)
+		}
+	})
+}
+
 func TestStalledRepairMovesOn(t *testing.T) {
 	t.Run("moves", func(t *testing.T) { testStalledRepair(t, 0, 2) })
 	t.Run("with the planted bug", func(t *testing.T) { testStalledRepair(t, planted.HoldsStalledRepair, 0) })

@@ -67,6 +67,7 @@ var checklist = []struct {
 	{Succeeded, byAny, Write.openDomains},
 	{Succeeded, byAny &^ (ByRun | ByProjectRollback | ByProjectPromote), Write.domains}, // it may wait a minute for certificates
 	{Succeeded, ByDeploy, Write.publishedPorts},
+	{Succeeded, ByRun | ByDeploy, Write.unusedPorts},
 	{Succeeded, ByDeploy, Write.anonymousVolumesOfDeploy},
 
 	{Failed, ByDeploy, Write.lostGuards}, // its plan has predicted those of a successful deploy

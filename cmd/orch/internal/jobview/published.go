@@ -3,9 +3,11 @@ package jobview
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
@@ -59,4 +61,61 @@ func servesPort(node api.Node, s api.NamedService, port api.Port) bool {
 	isReady := slices.ContainsFunc(s.Tasks, func(t api.ServiceTask) bool { return t.Ready })
 	isClosed := slices.ContainsFunc(s.ClosedPorts, func(c api.ClosedPort) bool { return c.Node == node.ID && c.Port == port.Published })
 	return node.Self && isReady && !isClosed && slices.ContainsFunc(s.Ingress, port.Collides)
+}
+
+// unusedPorts warns of services whose published ports lead nowhere. If a request fails, it prints nothing.
+func (w Write) unusedPorts(ctx context.Context, c console.Client) {
+	if w.Detached || !slices.ContainsFunc(w.Jobs, func(job api.Job) bool { return len(job.Ports) > 0 }) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+	services, _ := c.Services(ctx)
+	nodes, err := c.Nodes(ctx)
+	if err != nil {
+		return
+	}
+
+	// A node without a task network cannot see which ports are open, and has its own warning.
+	isUnobserved := func(task api.ServiceTask) bool {
+		return slices.ContainsFunc(nodes, func(node api.Node) bool { return node.ID == task.Node && node.NoTaskNetwork != "" })
+	}
+	for _, job := range w.Jobs {
+		at := slices.IndexFunc(services, func(s api.NamedService) bool { return s.Job == job.Name })
+		if at < 0 || slices.ContainsFunc(services[at].Tasks, isUnobserved) {
+			continue
+		}
+		if w.By == ByRun && len(services[at].Ports) == 0 {
+			continue // a run returns before many programs have opened a port
+		}
+		if text := describeUnusedPort(job, services[at]); text != "" {
+			w.Report.Warnf("%s", text)
+		}
+	}
+}
+
+// describeUnusedPort returns a warning if no task listens on any published TCP port of the job, and otherwise "". One open port is enough,
+// as for the alert, since many Compose files publish ports that only some configurations use.
+func describeUnusedPort(job api.Job, s api.NamedService) string {
+	ports := slices.DeleteFunc(slices.Clone(job.Ports), func(p api.Port) bool { return p.Protocol != "tcp" || p.Published == 0 })
+	hasOwnNetwork := job.Driver == "docker" && job.NetworkOf() == "" && !slices.Contains(job.HostNamespaces, "network")
+	if len(ports) == 0 || len(s.Tasks) == 0 || !hasOwnNetwork {
+		return ""
+	}
+
+	var open []int
+	for _, task := range s.Tasks {
+		open = append(open, task.Ports...)
+	}
+	if slices.ContainsFunc(ports, func(p api.Port) bool { return slices.Contains(open, p.Target) }) {
+		return ""
+	}
+
+	fact := fmt.Sprintf("%s is not listening on port %d, the target of published port %d", job.Name, ports[0].Target, ports[0].Published)
+	if len(open) == 0 {
+		return fact + ". It may still be starting, or listen only on 127.0.0.1"
+	}
+	slices.Sort(open)
+	list := strings.Trim(fmt.Sprint(slices.Compact(open)), "[]")
+	return fmt.Sprintf("%s (open ports: %s)", fact, strings.ReplaceAll(list, " ", ", "))
 }

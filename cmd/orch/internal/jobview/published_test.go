@@ -46,3 +46,26 @@ func TestPublishedPorts(t *testing.T) {
 		}
 	}
 }
+
+func TestDescribeUnusedPort(t *testing.T) {
+	const fact = "web is not listening on port 80, the target of published port 8081"
+	web := api.Port{Target: 80, Published: 8081, Protocol: "tcp", Mode: "ingress"}
+	secure := api.Port{Target: 443, Published: 8443, Protocol: "tcp", Mode: "host"}
+	for name, c := range map[string]struct {
+		ports []api.Port
+		tasks []api.ServiceTask
+		want  string
+	}{
+		"listens":        {[]api.Port{web}, []api.ServiceTask{{}, {Ports: []int{80}}}, ""},
+		"one of two":     {[]api.Port{web, secure}, []api.ServiceTask{{Ports: []int{443}}}, ""},
+		"other ports":    {[]api.Port{web}, []api.ServiceTask{{Ports: []int{81, 82}}, {Ports: []int{81}}}, fact + " (open ports: 81, 82)"},
+		"no port":        {[]api.Port{web}, []api.ServiceTask{{}}, fact + ". It may still be starting, or listen only on 127.0.0.1"},
+		"scaled to zero": {[]api.Port{web}, nil, ""},
+		"UDP":            {[]api.Port{{Target: 53, Published: 53, Protocol: "udp"}}, []api.ServiceTask{{}}, ""},
+	} {
+		job := api.Job{Name: "web", Driver: "docker", Ports: c.ports}
+		if got := describeUnusedPort(job, api.NamedService{Tasks: c.tasks}); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
