@@ -40,6 +40,7 @@ const (
 	WarnNameTaken      WarningCode = "name_taken"      // the job takes a DNS name from a job of another project
 	WarnEgressChanged  WarningCode = "egress_changed"  // a job gains or loses access to the LAN and the internet
 	WarnNotIsolated    WarningCode = "not_isolated"    // the job's networks are not enforced, because the cluster is open
+	WarnNoTaskNetwork  WarningCode = "no_task_network" // the job's tasks will run on a node where they cannot be reached
 	WarnSecretMissing  WarningCode = "secret_missing"  // the job mounts a secret that does not exist
 	WarnProjectChanged WarningCode = "project_changed" // the write replaces a job of another project
 	WarnOtherOrigin    WarningCode = "other_origin"    // the job's project was deployed from another repository or directory

@@ -96,6 +96,34 @@ func TestNoTaskNetworkIsReported(t *testing.T) {
 	}
 }
 
+func TestWriteWarnsOfNoTaskNetwork(t *testing.T) {
+	withNetworkless(t, runtime.ErrNoNetwork, 0, func(t *testing.T, c *peertest.Cluster, lacking *peertest.Node) {
+		pinned := []string{"node.name==" + lacking.Name}
+		for name, test := range map[string]struct {
+			edit func(*api.Job)
+			want int
+		}{
+			"free":   {func(*api.Job) {}, 0},
+			"pinned": {func(j *api.Job) { j.Constraints = pinned }, 1},
+			"global": {func(j *api.Job) { j.Type = api.GlobalJob }, 1},
+			"batch":  {func(j *api.Job) { j.Constraints, j.Type = pinned, api.BatchJob }, 0},
+			"host":   {func(j *api.Job) { j.Constraints, j.HostNamespaces = pinned, []string{"network"} }, 0},
+		} {
+			job := peertest.Container(name, "app", 1)
+			test.edit(&job)
+			written, err := c.Nodes[0].Agent.Submit(t.Context(), job, api.WriteOptions{})
+			testkit.Must(t, err)
+
+			got := slices.DeleteFunc(written.Warnings, func(w api.Warning) bool {
+				return w.Code != api.WarnNoTaskNetwork || !strings.HasSuffix(w.Detail, noNetworkCause)
+			})
+			if len(got) != test.want {
+				t.Errorf("%s: got %v, want %d warnings with the cause", name, got, test.want)
+			}
+		}
+	})
+}
+
 func TestNoTaskNetworkRanksLast(t *testing.T) {
 	withNetworkless(t, runtime.ErrNoNetwork, 0, func(_ *testing.T, c *peertest.Cluster, lacking *peertest.Node) {
 		c.Run(time.Minute, peertest.Container("web", "web", 3))

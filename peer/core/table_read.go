@@ -14,6 +14,16 @@ import (
 // Job returns the record of a job, or nil. It must not be changed.
 func (t *Table) Job(name string) *record.Job { return t.index.Job(name) }
 
+// AllHaveTaskNetwork reports whether no member has recorded that it lacks a task network.
+func (t *Table) AllHaveTaskNetwork() bool {
+	for _, member := range t.index.Members {
+		if member.NoTaskNetwork != "" {
+			return false
+		}
+	}
+	return true
+}
+
 // Slot returns the record of a slot, or nil. It must not be changed.
 func (t *Table) Slot(k record.SlotKey) *record.Assignment { return t.index.Slot(k) }
 

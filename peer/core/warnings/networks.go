@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/isolation"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/rights"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // ChoosesNames reports whether a job has other networks or DNS names than those that follow from its project and name.
@@ -105,4 +106,42 @@ func (w Write) openCluster() []api.Warning {
 		return nil
 	}
 	return []api.Warning{NotIsolated(next.Name)}
+}
+
+// missingNetwork warns of the nodes without a task network on which a service that the write starts has to run.
+func (w Write) missingNetwork() (warnings []api.Warning) {
+	job := &w.Next.Spec
+	if w.AllHaveTaskNetwork || !w.starts() || job.Driver != "docker" || w.Next.Lifecycle().Batch {
+		return nil
+	}
+
+	view := w.World()
+	var lacking []*world.Node
+	for _, node := range view.Nodes {
+		if !view.IsEligible(node, w.Next) {
+			continue
+		}
+		if node.WhyNoTaskNetwork() != "" && node.LacksNetworkFor(job) {
+			lacking = append(lacking, node)
+		} else if !w.Next.Lifecycle().Global {
+			return nil // auctions prefer this node
+		}
+	}
+
+	slices.SortFunc(lacking, func(a, b *world.Node) int { return strings.Compare(a.Name, b.Name) })
+	for _, node := range lacking {
+		warnings = append(warnings, NoTaskNetwork(node.Name, node.WhyNoTaskNetwork(), job.Name))
+	}
+	return warnings
+}
+
+// NoTaskNetwork returns the warning for jobs on a node that has no task network for the given reason.
+func NoTaskNetwork(node, why string, jobs ...string) api.Warning {
+	names := strings.Join(jobs, ", ")
+	return api.Warning{
+		Code:    api.WarnNoTaskNetwork,
+		Subject: names,
+		Detail: fmt.Sprintf("node %s has no task network, so service names, domains and ingress ports do not work there for %s: %s",
+			node, names, why),
+	}
 }

@@ -26,6 +26,8 @@ type Write struct {
 
 	// World returns the cluster before the write. The first call may build a snapshot.
 	World func() *world.World
+	// AllHaveTaskNetwork spares each new service that snapshot. It is false if unknown.
+	AllHaveTaskNetwork bool
 }
 
 // checks has the checks of a write, in the order of their warnings.
@@ -39,6 +41,7 @@ var checks = []func(Write) []api.Warning{
 	Write.takenNames,
 	Write.egress,
 	Write.openCluster,
+	Write.missingNetwork,
 	Write.missingSecrets,
 	Write.skippedCanaries,
 	Write.repeatedWork,

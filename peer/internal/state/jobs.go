@@ -52,7 +52,9 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 		}
 		var risks []api.Warning
 		if !ch.IsAutomatic {
-			risks = warnings.Write{Old: old, Next: next, Sent: ch.Spec(), World: sync.OnceValue(s.View)}.Warnings()
+			risks = warnings.Write{
+				Old: old, Next: next, Sent: ch.Spec(), World: sync.OnceValue(s.View), AllHaveTaskNetwork: write.allHaveTaskNetwork,
+			}.Warnings()
 		}
 		wanted := s.Disks()
 		ack, stale, err := s.store(ctx, write.lock, wanted, anyDisk, recs)
@@ -89,6 +91,8 @@ type jobWrite struct {
 	// The result of [State.prepare].
 	old, next *record.Job // next is nil if nothing changes
 	now       time.Time
+
+	allHaveTaskNetwork bool
 }
 
 func (w *jobWrite) unlock() {
@@ -104,6 +108,7 @@ func (s *State) prepare(ctx context.Context, w *jobWrite) (err error) {
 		w.now = time.Now()
 		s.lock()
 		w.old = s.core.Table.Job(name)
+		w.allHaveTaskNetwork = s.core.Table.AllHaveTaskNetwork()
 		w.next, err = s.core.Editor().Next(w.change, w.now)
 		s.unlock()
 

@@ -3,10 +3,10 @@ package jobview
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/peer/core/warnings"
 )
 
 // missingNetwork warns of services that run on a node without a task network, or can run on no other. If a request fails, it prints
@@ -45,8 +45,7 @@ func (w Write) missingNetwork(ctx context.Context, c console.Client) {
 		}
 
 		if len(affected) > 0 {
-			w.Report.Warnf("node %s has no task network, so service names, domains and ingress ports do not work there for %s: %s",
-				node.Name, strings.Join(affected, ", "), node.NoTaskNetwork)
+			w.Report.Warnf("%s", warnings.NoTaskNetwork(node.Name, node.NoTaskNetwork, affected...).Detail)
 		}
 	}
 }
