@@ -82,17 +82,12 @@ func (bd *Bidder) twinRefusal(w *world.World, job *record.Job, key record.SlotKe
 	return refuseForNow(bidding.CodeDataElsewhere, reason.New(reason.TwinGoesFirst, twin.Task, twin.Data))
 }
 
-// runningTwins lists the twins beside which a task runs.
+// runningTwins lists the database servers beside which a task runs.
 func (t *Tasks) runningTwins(spec *api.Job, key record.SlotKey, now time.Time) []policy.Twin {
 	if !spec.Writes() {
 		return nil
 	}
-
-	twins := policy.Twins(t.view(now), spec, key, t.mounts.hasPassed)
-	return slices.DeleteFunc(twins, func(twin policy.Twin) bool {
-		task := t.index.Slot(twin.Task)
-		return !twin.Serving || task.YieldsToTwins() && !t.mounts.hasPassed(task)
-	})
+	return policy.OtherServers(t.view(now), spec, key, t.mounts.hasPassed)
 }
 
 // noteTwins remembers that a task has run together with the twins.

@@ -208,6 +208,14 @@ func TestIdenticalDatabaseServiceWaitsAfterAnotherCommand(t *testing.T) {
 	})
 }
 
+func TestDatabaseServiceWithAnotherCommandRaisesAnAlert(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.must("run --name pg --label orch.project=shop" + postgresOnApp)
+		r.must("run --name tuned --label orch.project=shop"+postgresOnApp+" postgres -c fsync=on", "two servers would corrupt them")
+		r.wantAlertOf("tuned")
+	})
+}
+
 func TestReplicaOfDatabaseDoesNotBlockFailover(t *testing.T) {
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.must("volume create app --node n0")

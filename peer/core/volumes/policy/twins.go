@@ -66,6 +66,24 @@ func Twins(w *world.World, spec *api.Job, key record.SlotKey, hasPassed func(*re
 	return all
 }
 
+// OtherServers lists the running tasks of the project that are database servers on the task's files, whatever their image and
+// command. Only twins cause a wait, but all of these deserve a warning.
+func OtherServers(w *world.World, spec *api.Job, key record.SlotKey, hasPassed func(*record.Assignment) bool) (all []Twin) {
+	own := sharing.Task(spec, key.Slot)
+	for _, other := range possibleTwins(w, own, key) {
+		job, task := w.Index.Job(other.Job), w.Index.Slot(other)
+		if task == nil || !isServingTwin(job, task, hasPassed) {
+			continue
+		}
+
+		theirs := sharing.Task(job.SpecOfTask(task), other.Slot)
+		if data := sharing.Classify(own, theirs).Database; data != "" && reachesFilesHere(w, job, other, theirs) {
+			all = append(all, Twin{Task: other, Data: data, Serving: true})
+		}
+	}
+	return all
+}
+
 // possibleTwins returns the other slots of the task's project whose jobs may write to its data, in order of precedence.
 // It returns nil unless the task is a database server.
 func possibleTwins(w *world.World, own api.Job, key record.SlotKey) (slots []record.SlotKey) {
