@@ -147,6 +147,13 @@ func TestOtherImagesAfterDown(t *testing.T) {
 				h.T.Errorf("got the digest %s, want none", got)
 			}
 		},
+		"after a command outside the project": func(h *hookCluster, _ *fake.Registry) {
+			h.want("run -d --type batch --name look -v shop_data:/data db:1 ls", exit.Done)
+			h.Pass(5 * time.Second)
+			h.want("rm -f look", exit.Done)
+			h.want("deploy", exit.Done, keptImage)
+			h.wantDigests("1")
+		},
 		"only in the registry": func(h *hookCluster, registry *fake.Registry) {
 			registry.Pulled = nil
 			registry.Digests["db:1@"+digestOf("1")] = digestOf("1")
