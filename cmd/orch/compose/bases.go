@@ -141,6 +141,9 @@ func (p *Plan) BuildHashes() map[string]string {
 				ofBases = append(ofBases, hashes[base.Name])
 			}
 		}
+		if len(ofBases) == 0 {
+			continue // the deploy does not build the bases, so their files are no inputs
+		}
 		slices.Sort(ofBases)
 
 		sum := sha256.Sum256(fmt.Appendf(nil, "%s%q%q", own, s.Bases, ofBases))

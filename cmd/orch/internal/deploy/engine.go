@@ -3,6 +3,7 @@ package deploy
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
@@ -118,6 +120,16 @@ func (e engine) imageContent(ctx context.Context, name string) (oci.Content, err
 		return oci.Content{}, err
 	}
 	return oci.ContentOf([]byte(inspected))
+}
+
+// taggedAt returns when the local engine last gave a name to the image that has this one, or the zero time if that is unknown.
+func (e engine) taggedAt(ctx context.Context, name string) time.Time {
+	var image struct {
+		Metadata struct{ LastTagTime time.Time }
+	}
+	inspected, _ := e.output(ctx, nil, "image", "inspect", "--format", "{{json .}}", name)
+	_ = json.Unmarshal([]byte(inspected), &image) // after either error, the time is unknown
+	return image.Metadata.LastTagTime
 }
 
 // hasSameContent reports whether the named image exists in the local engine and is known to have

@@ -53,6 +53,18 @@ func (b *builder) baseContents(ctx context.Context, bases []string) map[string]s
 	return contents
 }
 
+// hasNewBase reports whether a base has changed since the deployed image was built. A base that this deploy does not build may be
+// left over from older files, while another machine has deployed the current ones. It counts only if it was built after that deploy.
+func (b *builder) hasNewBase(ctx context.Context, s *compose.Service, deployed api.Job) bool {
+	if !hasOtherBases(deployed, b.baseContents(ctx, s.Bases)) {
+		return false
+	}
+
+	unbuilt := filter(s.Bases, func(base string) bool { return b.chosenFor(base) == nil })
+	isNewer := func(base string) bool { return b.engine.taggedAt(ctx, base).After(deployed.UpdatedAt) }
+	return len(unbuilt) == 0 || slices.ContainsFunc(unbuilt, isNewer)
+}
+
 // provideBases makes the names of the service's bases refer to the images that the deploy has chosen. If it has reused a deployed image,
 // the name may be missing on this machine, or refer to a build of other files.
 func (b *builder) provideBases(ctx context.Context, s *compose.Service) error {

@@ -1,6 +1,7 @@
 package deploy_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,7 +14,7 @@ import (
 )
 
 // taggingDocker is a docker command that keeps a file with the ID for each image name. Every build makes another image, and logs its name
-// with the ID that shop-base has at that time.
+// with the ID that shop-base has at that time. If the file stale exists, the images are older than every deploy.
 const taggingDocker = `#!/bin/sh
 cd "${0%/*}" && mkdir -p images
 for last; do :; done
@@ -30,7 +31,9 @@ save*) echo layers ;;
 tag*) id=$(idOf "$2") && echo "$id" >"images/$3" ;;
 "image inspect")
 	id=$(idOf "$last") || exit 1
-	case "$4" in *json*) echo '{"Os": "linux", "RootFS": {"Layers": ["'$id'"]}}' ;; *) echo "$id" ;; esac ;;
+	year=2999 && [ -e stale ] && year=0001
+	tagged='"Metadata": {"LastTagTime": "'$year'-01-01T00:00:00Z"}'
+	case "$4" in *json*) echo '{"Os": "linux", "RootFS": {"Layers": ["'$id'"]}, '"$tagged}" ;; *) echo "$id" ;; esac ;;
 esac
 `
 
@@ -126,6 +129,23 @@ func TestChangedBaseIsNoticedWithoutImages(t *testing.T) {
 		testkit.Must(t, os.RemoveAll(filepath.Join(dir, "images")))
 		wantBuilds(t, dir, step, func(args []string) clitest.Result { return deployTo(t, f, args[1:]...) })
 	}
+}
+
+func TestStaleLocalBaseRebuildsNothing(t *testing.T) {
+	dir := shopWithBase(t, "profiles: [build]")
+	f := newFarCluster()
+	deploy := func(args []string) clitest.Result { return deployTo(t, f, args[1:]...) }
+	base := filepath.Join(dir, "images", "shop-base")
+	testkit.Must(t, os.Mkdir(filepath.Dir(base), 0o755))
+	testkit.Write(t, base, fmt.Sprintf("sha256:%012d%052d\n", 8, 0))
+	wantBuilds(t, dir, baseStep{"", "deploy app", "shop-app@8"}, deploy)
+
+	testkit.Write(t, base, fmt.Sprintf("sha256:%012d%052d\n", 7, 0))
+	testkit.Write(t, filepath.Join(dir, "stale"), "")
+	wantBuilds(t, dir, baseStep{"", "deploy app", ""}, deploy)
+
+	testkit.Must(t, os.Remove(filepath.Join(dir, "stale")))
+	wantBuilds(t, dir, baseStep{"", "deploy app", "shop-app@7"}, deploy)
 }
 
 func TestRemovedNameOfABaseIsRestored(t *testing.T) {

@@ -45,7 +45,7 @@ func (b *builder) image(ctx context.Context, s *compose.Service, inCluster bool)
 
 	// Reuse the deployed image if its inputs are unchanged. A rebuild could produce a different image and replace the tasks.
 	old := b.plan.stored[s.Job.Name]
-	if isBuiltFrom(old, hash) && !b.opts.forcesRebuild() && !hasOtherBases(old, b.baseContents(ctx, s.Bases)) {
+	if isBuiltFrom(old, hash) && !b.opts.forcesRebuild() && !b.hasNewBase(ctx, s, old) {
 		available := inCluster || b.engine.hasName(ctx, old.Image)
 		if available && b.suitsDeployed(ctx, s) {
 			s.Job.Labels[api.LabelBuild] = old.Labels[api.LabelBuild]
