@@ -74,6 +74,7 @@ func routeOf(w *world.World, r domains.Route, tasks []api.ServiceTask) httpproxy
 	for _, t := range route.Tasks {
 		route.Versions[t] = versionOf(w, j, t.Attempt)
 	}
+	route.Current = j.Hash
 	if j.HasCanaries() {
 		route.Trial = j.Hash
 		route.Canaries = slices.DeleteFunc(slices.Clone(route.Tasks), func(t httpproxy.Task) bool { return route.Versions[t] != j.Hash })

@@ -85,21 +85,19 @@ func (w Write) unusedPorts(ctx context.Context, c console.Client) {
 		if at < 0 || slices.ContainsFunc(services[at].Tasks, isUnobserved) {
 			continue
 		}
-		if w.By == ByRun && len(services[at].Ports) == 0 {
-			continue // a run returns before many programs have opened a port
-		}
 		if text := describeUnusedPort(job, services[at]); text != "" {
 			w.Report.Warnf("%s", text)
 		}
 	}
 }
 
-// describeUnusedPort returns a warning if no task listens on any published TCP port of the job, and otherwise "". One open port is enough,
-// as for the alert, since many Compose files publish ports that only some configurations use.
+// describeUnusedPort returns a warning if the tasks listen only on other ports than the job's published TCP ports, and otherwise "". One
+// open port is enough, as for the alert, since many Compose files publish ports that only some configurations use. A task without any
+// open port may still be starting, and a domain has its own warning.
 func describeUnusedPort(job api.Job, s api.NamedService) string {
 	ports := slices.DeleteFunc(slices.Clone(job.Ports), func(p api.Port) bool { return p.Protocol != "tcp" || p.Published == 0 })
 	hasOwnNetwork := job.Driver == "docker" && job.NetworkOf() == "" && !slices.Contains(job.HostNamespaces, "network")
-	if len(ports) == 0 || len(s.Tasks) == 0 || !hasOwnNetwork {
+	if len(ports) == 0 || len(job.Domains) > 0 || !hasOwnNetwork {
 		return ""
 	}
 
@@ -107,14 +105,11 @@ func describeUnusedPort(job api.Job, s api.NamedService) string {
 	for _, task := range s.Tasks {
 		open = append(open, task.Ports...)
 	}
-	if slices.ContainsFunc(ports, func(p api.Port) bool { return slices.Contains(open, p.Target) }) {
+	if len(open) == 0 || slices.ContainsFunc(ports, func(p api.Port) bool { return slices.Contains(open, p.Target) }) {
 		return ""
 	}
 
 	fact := fmt.Sprintf("%s is not listening on port %d, the target of published port %d", job.Name, ports[0].Target, ports[0].Published)
-	if len(open) == 0 {
-		return fact + ". It may still be starting, or listen only on 127.0.0.1"
-	}
 	slices.Sort(open)
 	list := strings.Trim(fmt.Sprint(slices.Compact(open)), "[]")
 	return fmt.Sprintf("%s (open ports: %s)", fact, strings.ReplaceAll(list, " ", ", "))

@@ -59,7 +59,7 @@ func TestDescribeUnusedPort(t *testing.T) {
 		"listens":        {[]api.Port{web}, []api.ServiceTask{{}, {Ports: []int{80}}}, ""},
 		"one of two":     {[]api.Port{web, secure}, []api.ServiceTask{{Ports: []int{443}}}, ""},
 		"other ports":    {[]api.Port{web}, []api.ServiceTask{{Ports: []int{81, 82}}, {Ports: []int{81}}}, fact + " (open ports: 81, 82)"},
-		"no port":        {[]api.Port{web}, []api.ServiceTask{{}}, fact + ". It may still be starting, or listen only on 127.0.0.1"},
+		"no port":        {[]api.Port{web}, []api.ServiceTask{{}}, ""},
 		"scaled to zero": {[]api.Port{web}, nil, ""},
 		"UDP":            {[]api.Port{{Target: 53, Published: 53, Protocol: "udp"}}, []api.ServiceTask{{}}, ""},
 	} {

@@ -1,6 +1,7 @@
 package httpproxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -28,24 +29,30 @@ type leavingTask struct {
 
 // noteVersions finds out whether the new route r is in an update. Old is the route that it replaces, or nil.
 //
-// A job with canaries is not: the stable version would hide what a canary lacks, and a canary would get more than its share.
+// A job with canaries is not: the stable version would hide what a canary lacks, and a canary would get more than its share. That
+// lasts until canaries that were rolled back have stopped.
 func (r *route) noteVersions(old *route, t Table) {
-	if r.Trial != "" || len(r.versions) == 0 {
-		return
+	continues := old != nil && old.Job == r.Job && old.Path == r.Path
+	if continues && cmp.Or(old.Trial, old.rejected) != r.Current {
+		r.rejected = cmp.Or(old.Trial, old.rejected)
 	}
+
 	ready := map[string]bool{}
 	for _, log := range r.versions {
 		ready[log.hash] = true
 	}
+	if r.Trial != "" || len(ready) == 0 || ready[r.rejected] {
+		return
+	}
 
-	if old != nil && old.Job == r.Job && old.Path == r.Path && old.Trial == "" {
+	if continues && old.Trial == "" {
 		now := time.Now()
 		leaving := slices.Clone(old.leaving)
 		for b, log := range old.versions {
 			leaving = append(leaving, leavingTask{b, log.hash, now.Add(leavingTime)})
 		}
 		r.leaving = slices.DeleteFunc(leaving, func(task leavingTask) bool {
-			return ready[task.version] || now.After(task.until) || t.Gone(task.key.Node)
+			return ready[task.version] || task.version == r.rejected || now.After(task.until) || t.Gone(task.key.Node)
 		})
 	}
 	r.isUpdating = len(ready) > 1 || len(r.leaving) > 0
@@ -57,7 +64,7 @@ func (r *route) tasksOfOtherVersions(version string) (others []*backend) {
 		return nil
 	}
 	for _, b := range r.backends {
-		if log := r.versions[b]; log != nil && log.hash != version {
+		if log := r.versions[b]; log != nil && log.hash != version && log.hash != r.rejected {
 			others = append(others, b)
 		}
 	}

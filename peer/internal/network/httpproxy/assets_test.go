@@ -139,6 +139,27 @@ func TestReplacedVersionIsAskedBriefly(t *testing.T) {
 	})
 }
 
+func TestNotFoundCrossesOnlyAfterAPromotion(t *testing.T) {
+	for current, want := range map[string]int32{"1": 40, "2": 80} {
+		virtual(t, 100, func(t *testing.T, r *rig) {
+			requests := r.apps("1a", "2a")
+			route := versioned("2a", "1a")
+			route.Current, route.Trial, route.Canaries = "2", "2", route.Tasks[:1]
+			r.routes(route)
+
+			route.Current, route.Trial, route.Canaries = current, "", nil
+			r.routes(route)
+			r.routes(route)
+			for range 40 {
+				r.is("a typo", r.get(shop+"typo"), "404")
+			}
+			if got := requests.Load(); got != want {
+				t.Errorf("with the version %s: the tasks got %d requests, want %d", current, got, want)
+			}
+		})
+	}
+}
+
 // stuckTo1a returns a sticky route to two versions, and the cookie that leads to the task 1a.
 func stuckTo1a() (route Route, cookie string) {
 	route = versioned("1a", "2a")

@@ -43,6 +43,7 @@ type Route struct {
 	Trial    string
 	Canaries []Task          // those of Tasks that run that version
 	Versions map[Task]string // the template hash of each of Tasks
+	Current  string          // the template hash of the job
 
 	Guards       Guards
 	RedirectPath string      // replaces Path in the URL to which clients are sent, or is ""
@@ -84,7 +85,8 @@ type route struct {
 	versions map[*backend]*versionLog
 
 	leaving    []leavingTask
-	isUpdating bool // these and the ready tasks run several versions, and none is a canary
+	rejected   string // the version of the last canaries if they were rolled back, or ""
+	isUpdating bool   // these and the ready tasks run several versions, and none is a canary
 }
 
 // hostName returns the name in the header Host, or in a handshake, as DNS compares it.
