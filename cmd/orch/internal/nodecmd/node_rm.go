@@ -23,7 +23,8 @@ type nodeRemoval struct {
 
 func newNodeRemoveCommand(env *console.Env) *cobra.Command {
 	r := &nodeRemoval{env: env}
-	n := &nodeChange{env: env, verb: "remove", confirm: r.confirm, write: r.remove}
+	n := &nodeChange{env: env, verb: "remove", confirm: r.confirm}
+	n.write = func(c console.Client, ctx context.Context, name string) (api.Node, error) { return r.remove(ctx, c, name) }
 	cmd := n.register(&cobra.Command{
 		Use:   "rm NODE...",
 		Short: "Remove unreachable nodes from the cluster",
@@ -86,7 +87,7 @@ func (r *nodeRemoval) warn(node api.Node) {
 }
 
 // remove removes the named node, unless this is a dry run, and reports what that means for volumes.
-func (r *nodeRemoval) remove(c console.Client, ctx context.Context, name string) (api.Node, error) {
+func (r *nodeRemoval) remove(ctx context.Context, c console.Client, name string) (api.Node, error) {
 	remove := c.RemoveNode
 	if r.dryRun {
 		remove = func(ctx context.Context, name string) (api.Node, error) { return findDead(ctx, c, name) }

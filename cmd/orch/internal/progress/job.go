@@ -80,6 +80,20 @@ func WarnOfDurability(report output.Reporter, subject string, stored api.Durabil
 	}
 }
 
+// adviseBlocked says what happens next to a job of which a task cannot start.
+func adviseBlocked(name string, tasks []api.Task) string {
+	isRunning := func(t api.Task) bool { return t.State == api.Running }
+	switch {
+	case slices.ContainsFunc(tasks, func(t api.Task) bool { return t.Stays != "" }):
+		return fmt.Sprintf("Existing tasks keep running until a suitable node is available. See: orch explain %s · To change: orch update %s",
+			name, name)
+	case slices.ContainsFunc(tasks, awaitsWriter) && slices.ContainsFunc(tasks, isRunning):
+		// The usual advice to remove the job would stop the task that has the data.
+		return "The other tasks keep running. See: orch explain " + name
+	}
+	return fmt.Sprintf("Pending tasks will start as soon as they can run. See: orch explain %s · To remove: orch rm %s", name, name)
+}
+
 // UntilReached waits until the tasks are as the job specifies. If they do not get there, it prints why and returns the exit code as
 // an error. Old has the template hashes of the tasks that have to be replaced first.
 func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
@@ -114,16 +128,7 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 	}
 	switch outcome {
 	case Blocked:
-		isRunning := func(t api.Task) bool { return t.State == api.Running }
-		switch {
-		case slices.ContainsFunc(s.Tasks, func(t api.Task) bool { return t.Stays != "" }):
-			j.end(s, "Existing tasks keep running until a suitable node is available. See: orch explain %s · To change: orch update %s", name, name)
-		case slices.ContainsFunc(s.Tasks, awaitsWriter) && slices.ContainsFunc(s.Tasks, isRunning):
-			// The usual advice to remove the job would stop the task that has the data.
-			j.end(s, "The other tasks keep running. See: orch explain %s", name)
-		default:
-			j.end(s, "Pending tasks will start as soon as they can run. See: orch explain %s · To remove: orch rm %s", name, name)
-		}
+		j.end(s, "%s", adviseBlocked(name, s.Tasks))
 		return exit.Status(exit.Waiting)
 	case Failed:
 		j.endFailed(s)
