@@ -24,7 +24,9 @@ type nodeRemoval struct {
 func newNodeRemoveCommand(env *console.Env) *cobra.Command {
 	r := &nodeRemoval{env: env}
 	n := &nodeChange{env: env, verb: "remove", confirm: r.confirm}
-	n.write = func(c console.Client, ctx context.Context, name string) (api.Node, error) { return r.remove(ctx, c, name) }
+	n.write = func(c console.Client, ctx context.Context, name string) (api.Node, error) {
+		return r.remove(ctx, c, name)
+	}
 	cmd := n.register(&cobra.Command{
 		Use:   "rm NODE...",
 		Short: "Remove unreachable nodes from the cluster",
