@@ -101,7 +101,9 @@ func (mv *move) run(ctx context.Context) error {
 	// The task is already on the target, so there is nothing to transfer.
 	if volumes.WaitsOn(w, mv.slot, mv.target.ID) {
 		mv.note = "starts with the data that " + mv.target.Name + " has"
-		return mv.placeOnTarget(ctx)
+		return mv.write(ctx, "the placement of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+			return c.Volumes.EndWait(mv.slot, mv.target, now)
+		})
 	}
 
 	if err := volumes.CheckMove(w, mv.slot, mv.target.ID, mv.withoutData); err != nil {

@@ -354,6 +354,16 @@ func WaitsOn(w *world.World, key record.SlotKey, node api.NodeID) bool {
 	return task != nil && task.Owner() == node && (task.AwaitsDisk() || task.AwaitsOverride())
 }
 
+// EndWait returns the records that let a task start on the node on which it waits, or none if the wait is over. The node may act on
+// the first try of a write, and the retry must not become a move that allows empty volumes.
+func (m *Manager) EndWait(key record.SlotKey, target api.Node, now time.Time) ([]gossip.Record, error) {
+	w := m.host.World(now)
+	if !WaitsOn(w, key, target.ID) {
+		return nil, nil
+	}
+	return m.moveHere(key, w.AssignmentOf(key), target, now)
+}
+
 // moveHere handles a move to the node on which the slot is already waiting. It returns a pin that lets the task start with whatever data
 // is there.
 func (m *Manager) moveHere(key record.SlotKey, task *record.Assignment, target api.Node, now time.Time) ([]gossip.Record, error) {

@@ -29,6 +29,16 @@ func TestMoveWithoutANode(t *testing.T) {
 	}
 }
 
+// The retry of an override finds that the task no longer waits. A move to its node would let it start on an empty volume.
+func TestEndWaitOfATaskThatDoesNotWait(t *testing.T) {
+	c := nodetest.NewPrimary(t, 0, "3", func(*api.Job) {})
+	key := c.Table.Job("db").Slot(0)
+	own := api.Node{ID: c.Table.Slot(key).Owner()}
+	if got, err := c.Volumes.EndWait(key, own, c.Now); len(got) > 0 || err != nil {
+		t.Errorf("got %d records (%v), want none", len(got), err)
+	}
+}
+
 // A user can have tasks use the volume of another node. If that has none, it makes an empty one.
 func TestVolumesMove(t *testing.T) {
 	const other = "12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW"
