@@ -112,7 +112,10 @@ func TestAlertsOfDiskAndDeadNode(t *testing.T) {
 func TestAlertOfBrokenLink(t *testing.T) {
 	idle := parallelLong(t)
 	needNetwork(t)
-	ctx, l := startLab(t, 3, lab.Config{Network: true})
+	_, l := startLab(t, 3, lab.Config{Network: true})
+
+	// The alert takes 90 s if only one end reports the link, and a repaired link is probed every 45 s.
+	ctx := deadline(t, 2*patience)
 	user := onlookerAt(t, l.Nodes()[0])
 	user.awaits(ctx)
 	must(t, l.Cut(ctx, &lab.Cut{From: l.Nodes()[1:2], To: l.Nodes()[2:], BothWays: true, Loss: lab.Refusal}))

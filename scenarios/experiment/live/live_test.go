@@ -91,7 +91,7 @@ func TestRelay(t *testing.T) {
 
 // What is not repaired in time is a result. A step that cannot be done is an error.
 func TestErrors(t *testing.T) {
-	_, err := try(t.Context(), t, "  - run: {name: web, replicas: 200}\n  - wait: {job: web, is: running, within: 1s}\n")
+	_, err := try(t.Context(), t, "  - run: {name: web, replicas: 200, cpus: 1}\n  - wait: {job: web, is: running, within: 1s}\n")
 	if !errors.As(err, new(*live.Unfinished)) {
 		t.Errorf("tasks that fit nowhere: got %v, want an Unfinished", err)
 	}
