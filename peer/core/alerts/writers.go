@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// secondWriterAlerts returns an alert if a task of the job was restarted beside a container that runs
-// the same image on its data, or beside its twin. After a crash or a reboot, no command shows the task's warning.
+// secondWriterAlerts returns an alert if a task of the job runs beside a second database server, or was restarted
+// beside a container that runs the same image on its data. After a crash or a reboot, no command shows the task's warning.
 func secondWriterAlerts(w *world.World, job *record.Job) []api.Alert {
 	if len(job.Spec.Volumes) == 0 {
 		return nil

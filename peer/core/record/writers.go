@@ -12,8 +12,8 @@ type Writers struct {
 	ColdStart bool `json:"cold,omitempty"`
 	// NewServer is set if the attempt runs a database server on files on which its predecessor ran another program.
 	NewServer bool `json:"new_server,omitempty"`
-	// KeepsDatabase is set if an attempt of either kind goes before all new twins: it takes over the files of a running
-	// database server, or a twin is waiting for it.
+	// KeepsDatabase is set if the attempt starts before other new servers on its files. It either replaces a running server,
+	// or another task is already waiting for it.
 	KeepsDatabase bool `json:"keeps_db,omitempty"`
 	// Warning describes the container beside which the task was started, for as long as both run.
 	Warning string      `json:"warning,omitempty"`

@@ -79,7 +79,7 @@ func (m *Manager) recordImagesInPins(w *world.World) {
 }
 
 // needsRecording reports whether the job's image belongs among the uses of its data, but is missing. Only deploys read them, so a
-// job outside all projects counts only if it runs a project's image on the data as a service. A command may only read the files.
+// job outside all projects counts only if it runs a project's image on the data as a service. A batch job might only read the files.
 func (m *Manager) needsRecording(job *record.Job, uses []record.ImageUse) bool {
 	if job == nil || job.Removed || !job.Spec.CanPin() {
 		return false

@@ -43,7 +43,7 @@ func (s *State) AskRegistry(ctx context.Context, ch *change.Change, err error) (
 	lookupCtx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 
-	// Without a digest, each node pulls the newest image. An earlier image may be outdated, so a slow registry gets more time then.
+	// Give up early unless the job would then get an earlier image, which may be outdated. Otherwise each node pulls the tag itself.
 	shortWait := time.AfterFunc(registryWait, func() {
 		if !ask.Always && findPulled() == "" {
 			cancel()
@@ -57,7 +57,8 @@ func (s *State) AskRegistry(ctx context.Context, ch *change.Change, err error) (
 		return true, nil
 	}
 	if errors.Is(lookupCtx.Err(), context.Canceled) && ctx.Err() == nil {
-		wait, failure = registryWait, context.DeadlineExceeded
+		wait = registryWait
+		failure = context.DeadlineExceeded
 	}
 	if errors.Is(failure, context.DeadlineExceeded) {
 		failure = fmt.Errorf("image %s: the registry did not respond within %s", ask.Image, wait)

@@ -60,8 +60,8 @@ func nextToEvict(entries []Entry, room disk.Room) int {
 	return slices.IndexFunc(entries, func(entry Entry) bool { return !isNegligible[entry.Name] && !hasGrace(entry, room) })
 }
 
-// hasGrace reports whether an entry stays whatever the other entries take. A command predicts the outcome for each of its volumes
-// alone, so its small deletions must not displace each other.
+// hasGrace reports whether an entry is small and recent enough to stay in any case. A command predicts the outcome for each of its
+// volumes alone, so its small deletions must not displace each other.
 func hasGrace(entry Entry, room disk.Room) bool {
 	return entry.Age < time.Hour && entry.Size <= smallAllowance(room) && !isNearlyFull(room)
 }

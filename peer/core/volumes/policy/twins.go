@@ -66,8 +66,8 @@ func Twins(w *world.World, spec *api.Job, key record.SlotKey, hasPassed func(*re
 	return all
 }
 
-// OtherServers lists the running tasks of the project that are database servers on the task's files, whatever their image and
-// command. Only twins cause a wait, but all of these deserve a warning.
+// OtherServers lists the project's tasks that run, or are about to run, a database server on the task's files, whatever their image
+// and command. Only twins cause a wait, but all of these deserve a warning.
 func OtherServers(w *world.World, spec *api.Job, key record.SlotKey, hasPassed func(*record.Assignment) bool) (all []Twin) {
 	own := sharing.Task(spec, key.Slot)
 	for _, other := range possibleTwins(w, own, key) {
@@ -169,7 +169,7 @@ func reachesFilesHere(w *world.World, job *record.Job, key record.SlotKey, spec 
 	return files.Mount.Anywhere() || files.Mount.Named() && !job.Lifecycle().Global
 }
 
-// WithTwinRole completes the record of the attempt that follows the given one with its standing among possible twins.
+// WithTwinRole sets the fields NewServer, Twin and KeepsDatabase for the attempt that follows the given one.
 func WithTwinRole(next record.Writers, w *world.World, job *record.Job, previous *record.Assignment) record.Writers {
 	key := previous.Key
 	own := sharing.Task(&job.VersionForSlot(key.Slot).Spec, key.Slot)
