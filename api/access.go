@@ -199,7 +199,12 @@ func (j Job) validateVolumes(bad *fieldErrors) {
 		at := fmt.Sprintf("volumes/%d", i)
 		switch v.Type {
 		case "bind":
-			checkPath(bad, at+"/source", v.Source)
+			named := Volume{Type: "volume", Source: v.Source}
+			if ValidVolumeName(named.For(0).Source) {
+				bad.add(at+"/source", `%.80q must be an absolute path, such as /srv/data; for a named volume, set type to "volume"`, v.Source)
+			} else {
+				checkPath(bad, at+"/source", v.Source)
+			}
 			v.validatePlain(bad, at)
 		case "volume":
 			v.validateNamed(bad, at)

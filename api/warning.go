@@ -48,3 +48,6 @@ const (
 	WarnWorkRepeated   WarningCode = "work_repeated"   // an update makes a batch job repeat tasks that have begun
 	WarnNoCanary       WarningCode = "no_canary"       // an update with canaries replaces every task
 )
+
+// WarnLiteralVariable is the warning that a job in YAML has a value with ${NAME}, which is not expanded.
+const WarnLiteralVariable WarningCode = "literal_variable"

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/exitae337/orchestergo/api/yamltext"
 )
 
 // An entry is a member of a mapping, or an item of a list. An item is its own key, and its name is its index.
@@ -79,6 +81,9 @@ func appendJSON(out []byte, e entry, t reflect.Type) (_ []byte, err error) {
 		if e.value.Kind == yaml.MappingNode {
 			if inner.key.Kind != yaml.ScalarNode || inner.key.Tag == "!!merge" {
 				return nil, fault(inner.key, "expected NAME: VALUE, or << with a mapping; text that starts with { must be quoted")
+			}
+			if inner.key.Style == 0 && yamltext.FindNoBreakSpace(inner.name) != nil {
+				return nil, fault(inner.key, "this line is indented with non-breaking spaces; replace them with regular spaces")
 			}
 			out = append(out, quote(inner.name)+":"...)
 		}

@@ -248,11 +248,20 @@ func unquote(raw json.RawMessage) string {
 	return text
 }
 
+// jobSynonyms maps the names that Compose, Nomad and Kubernetes use to the fields of a job.
+var jobSynonyms = map[string]string{
+	"args": "command", "cmd": "command", "container_name": "name", "count": "replicas", "environment": "env", "instances": "replicas",
+	"mounts": "volumes", "pull_policy": "pull", "scale": "replicas", "stop_grace_period": "stop_timeout", "workdir": "working_dir",
+}
+
 // suggestField returns a "did you mean" suggestion for an unknown key of the struct t, or "". It considers the names of t's fields, and
 // then those of nested structs.
 func suggestField(t reflect.Type, key string) string {
 	if t == reflect.TypeFor[api.Autoscale]() && strings.HasPrefix(key, "min") {
 		return "; the job's replicas field is the minimum"
+	}
+	if field, ok := jobSynonyms[strings.ToLower(key)]; ok && t == reflect.TypeFor[api.Job]() {
+		return "; did you mean " + field + "?"
 	}
 
 	best, bestDistance := closestName(key, jsonNames(t))
@@ -329,13 +338,16 @@ func (d *decoder) mismatch(raw json.RawMessage, v reflect.Value, at string) {
 	if at != "#" { // a whole body has too many fields to list
 		help = describeObject(v.Type())
 	}
+	if policy := string(raw); v.Type() == reflect.TypeFor[api.Restart]() && (policy == `"no"` || policy == `"on-failure"`) {
+		help = `; for example: {"policy": ` + policy + "}"
+	}
 	add(&d.wrong, at, "must be %s, not %.60s%s", jsonType(v.Type()), got, help)
 }
 
 // objectExamples shows the objects for which Docker has a short form.
 var objectExamples = map[reflect.Type]string{
 	reflect.TypeFor[api.Port]():          `{"published": 8080, "target": 80}`,
-	reflect.TypeFor[api.Restart]():       `{"policy": "no"}`,
+	reflect.TypeFor[api.Restart]():       `{"policy": "always"}`,
 	reflect.TypeFor[api.Volume]():        `{"type": "volume", "source": "data", "target": "/data"}`,
 	reflect.TypeFor[map[string]string](): `{"NAME": "value"}`,
 }

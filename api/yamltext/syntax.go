@@ -1,6 +1,7 @@
 package yamltext
 
 import (
+	"errors"
 	"regexp"
 	"slices"
 	"strconv"
@@ -27,7 +28,7 @@ func FindNoBreakSpace(text string) error { return noBreakSpace.in(strings.Split(
 // in returns an error that names the first line with s, or nil if there is none.
 func (s slip) in(lines []string) error {
 	if i := slices.IndexFunc(lines, s.line.MatchString); i >= 0 {
-		return &Error{i + 1, s.advice}
+		return &Error{Line: i + 1, Text: s.advice}
 	}
 	return nil
 }
@@ -47,6 +48,9 @@ var (
 	}
 )
 
+// misplacedText matches the parser's errors about text that does not continue the lines above it. They count lines from 0.
+var misplacedText = regexp.MustCompile(`(?:line (\d+)[^:]*: )?did not find expected (?:key|'-' indicator|<document start>)$`)
+
 // Explain replaces an error of the YAML parser with an [Error] if a line of text shows the cause.
 func Explain(text string, err error) error {
 	lines := strings.Split(strings.ReplaceAll(text, "\r\n", "\n"), "\n")
@@ -63,9 +67,14 @@ func Explain(text string, err error) error {
 	for _, n := range slices.Backward(suspects) {
 		for _, s := range likelySlips {
 			if n >= 1 && n <= len(lines) && s.line.MatchString(lines[n-1]) {
-				return &Error{n, s.advice}
+				return &Error{Line: n, Text: s.advice}
 			}
 		}
 	}
-	return err
+
+	if m := misplacedText.FindStringSubmatch(err.Error()); m != nil {
+		before, _ := strconv.Atoi(m[1])
+		return &Error{Line: before + 1, Text: "this line does not fit the lines above it; check its indentation and quotes"}
+	}
+	return errors.New(strings.ReplaceAll(err.Error(), "<unknown position>", "line 1"))
 }

@@ -15,9 +15,15 @@ import (
 type Error struct {
 	Line int
 	Text string
+	Kind error // for errors.Is; nil for most faults
 }
 
 func (e *Error) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Text) }
+
+func (e *Error) Unwrap() error { return e.Kind }
+
+// ErrTooLarge is the kind of an [Error] about aliases that expand to too much.
+var ErrTooLarge = errors.New("too large")
 
 // Documents returns the root of each document in content, up to the first error.
 func Documents(content []byte) (roots []*yaml.Node, err error) {
@@ -44,13 +50,13 @@ func CheckAliases(root *yaml.Node, limit int) error {
 	var visit func(n *yaml.Node, depth int) error
 	visit = func(n *yaml.Node, depth int) error {
 		if depth > maxDepth {
-			return &Error{n.Line, fmt.Sprintf("the value contains itself, or is nested more than %d levels deep", maxDepth)}
+			return &Error{Line: n.Line, Text: fmt.Sprintf("the value contains itself, or is nested more than %d levels deep", maxDepth)}
 		}
 
 		n = cmp.Or(n.Alias, n)
 		size += len(n.Value) + len(", ")
 		if size > limit {
-			return &Error{n.Line, fmt.Sprintf("the file is larger than %d MiB with its aliases expanded", limit>>20)}
+			return &Error{n.Line, fmt.Sprintf("the file is larger than %d MiB with its aliases expanded", limit>>20), ErrTooLarge}
 		}
 
 		for _, below := range n.Content {
