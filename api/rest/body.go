@@ -59,9 +59,6 @@ func readJSON(w http.ResponseWriter, r *http.Request, v any) error {
 	if err != nil {
 		return err
 	}
-	if len(bytes.TrimSpace(body)) == 0 {
-		return api.Errorf(api.BadRequest, "the body is empty; expected a JSON object")
-	}
 	return decodeBody(w, r, body, v)
 }
 
@@ -75,6 +72,9 @@ func readOptional(w http.ResponseWriter, r *http.Request, v any) error {
 }
 
 func decodeBody(w http.ResponseWriter, r *http.Request, body []byte, v any) error {
+	if len(bytes.TrimSpace(body)) == 0 {
+		return api.Errorf(api.BadRequest, "the body is empty; expected a JSON object")
+	}
 	if err := checkMedia(r); err != nil {
 		w.Header().Set("Accept", mediaJSON)
 		return err
@@ -93,6 +93,11 @@ func checkMedia(r *http.Request) error {
 		return api.Errorf(api.WrongMedia, "the Content-Type of the body is %.80q, not application/json", r.Header.Get("Content-Type")).
 			WithHint("send the header Content-Type: application/json")
 	}
+	return checkCoding(r)
+}
+
+// checkCoding requires an uncompressed body.
+func checkCoding(r *http.Request) error {
 	if coding := r.Header.Get("Content-Encoding"); coding != "" && !strings.EqualFold(coding, "identity") {
 		return api.Errorf(api.WrongMedia, "the Content-Encoding of the body is %.80q, which is not supported", coding).
 			WithHint("send the body uncompressed, without a Content-Encoding header")

@@ -148,7 +148,11 @@ func (s *Server) job(w http.ResponseWriter, r *http.Request) (job api.Job, err e
 // store reads a job from the body and calls do to store it. With ?dry_run=true, it responds with a plan instead.
 func (s *Server) store(w http.ResponseWriter, r *http.Request, do func(api.Service,
 	context.Context, api.Job, api.WriteOptions) (api.Written, error)) error {
-	job, o, err := s.readJob(w, r)
+	o, err := writeOptions(r)
+	if err != nil {
+		return err
+	}
+	job, ofBody, err := s.readJob(w, r)
 	if err != nil {
 		return err
 	}
@@ -162,35 +166,14 @@ func (s *Server) store(w http.ResponseWriter, r *http.Request, do func(api.Servi
 			return err
 		}
 		setETag(w, planned)
-		return writeJSON(w, http.StatusOK, s.withWarnings(w, planned, planned.Warnings))
+		return writeJSON(w, http.StatusOK, s.withWarnings(w, planned, slices.Concat(planned.Warnings, ofBody)))
 	}
 	wr, err := do(s.cfg.Service, r.Context(), job, o)
 	if err != nil {
 		return err
 	}
+	wr.Warnings = slices.Concat(wr.Warnings, ofBody)
 	return s.writeWritten(w, wr)
-}
-
-// readJob reads and validates a job and its write options. A name in the path sets the job's name, and any name in the body must match.
-func (s *Server) readJob(w http.ResponseWriter, r *http.Request) (api.Job, api.WriteOptions, error) {
-	job, name := api.NewJob(), r.PathValue("name")
-	job.Name = name
-	o, err := writeOptions(r)
-	if err != nil {
-		return job, o, err
-	}
-	err = s.hintVersion(r, readJSON(w, r, &job))
-	job = job.Spec()
-	if err != nil {
-		return job, o, mergeFaults(err, job.Validate())
-	}
-	if name != "" && job.Name != name {
-		e := api.Errorf(api.Invalid, "the name in the body is %.80q, but the name in the path is %.80q", job.Name, name).
-			WithHint("omit the name from the body, or use the same name in the path")
-		e.Fields = []api.FieldError{{Pointer: "#/name", Detail: "must match the name in the path, or be omitted"}}
-		return job, o, e
-	}
-	return job, o, job.Validate()
 }
 
 // scaling is the body of a request to scale a job.

@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 )
 
-func TestOnlyTheDashboardConvertsYAML(t *testing.T) {
+func TestDashboardConvertsYAML(t *testing.T) {
 	srv := serve(t, newFake(), func(cfg *rest.Config) {
 		cfg.Tokens = func(value string) (api.Token, bool) {
 			if value == api.TokenPrefix+"READ" {
@@ -29,7 +29,6 @@ func TestOnlyTheDashboardConvertsYAML(t *testing.T) {
 		{"CI", "/", "services: {web: {image: nginx}}", 400, "orch deploy"},
 		{"CI", "/", "name: " + strings.Repeat("a", 64<<10), 413, "64KiB"},
 		{"READ", "/", "name: web", 403, "viewer"},
-		{"CI", "/v1/jobs", "name: web", 415, "application/json"},
 	} {
 		res, err := srv.Client().Do(request(t, "POST", srv.URL+c.path, c.body,
 			"Content-Type", "application/yaml", "Orch-Part", "true", "Authorization", "Bearer "+api.TokenPrefix+c.token))

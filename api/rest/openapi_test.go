@@ -202,8 +202,11 @@ func operation(t *testing.T, s schemas, rt rest.Route) object {
 		if ref, ok := body["$ref"].(string); ok && rt.Example != "" {
 			s.named[strings.TrimPrefix(ref, "#/components/schemas/")].(object)["example"] = json.RawMessage(rt.Example)
 		}
-		o["requestBody"] = object{"required": !rt.Optional,
-			"content": object{"application/json": object{"schema": body}}}
+		content := object{"application/json": object{"schema": body}}
+		if _, isJob := rt.In.(api.Job); isJob {
+			content["application/yaml"] = object{"schema": body}
+		}
+		o["requestBody"] = object{"required": !rt.Optional, "content": content}
 		codes = append(codes, api.BadRequest, api.UnknownField, api.NotSupported, api.Invalid, api.WrongMedia, api.TooLarge)
 	} else if rt.Archive {
 		o["requestBody"] = object{"required": true,
