@@ -180,11 +180,11 @@ func (f *fleet) addMachine(t *testing.T) {
 	program, err := orchBinary()
 	must(t, err)
 	f.packProgram(t, "dist", program)
-	exitsWith(t, f.laptop, recipe(t, "install.md", "Which binary a machine gets", 1), 0, "the cluster has 3 nodes")
+	exitsWith(t, f.laptop, recipe(t, "install.md", "Which binary a host gets", 1), 0, "the cluster has 3 nodes")
 	const otherComputer = "set -e; export XDG_CONFIG_HOME=/root/other\n" // which has contexts of its own
 	exitsWith(t, f.laptop, otherComputer+recipe(t, "install.md", "Contexts", 1), 0, "prod", "ssh://root@second")
 
-	ways := commandsIn(t, recipe(t, "install.md", "Add machines", 1), 2)
+	ways := commandsIn(t, recipe(t, "install.md", "Add hosts", 1), 2)
 	for _, line := range []string{otherComputer + ways[1], ways[0]} {
 		f.third.Await(t, "nft list tables bridge", "orch-")
 		f.third.Must(t, "orch leave")
@@ -201,7 +201,7 @@ func (f *fleet) addMachine(t *testing.T) {
 
 func (f *fleet) joinByHand(t *testing.T) {
 	f.laptop.Must(t, "scp /usr/local/bin/orch third:/usr/local/bin/")
-	f.third.Write(t, "/root/recipe", recipe(t, "install.md", "By hand", 1))
+	f.third.Write(t, "/root/recipe", recipe(t, "install.md", "Join with `orch join`", 1))
 	f.third.Must(t, "ssh first orch token >token && script -qec 'sh -e recipe' /dev/null <token")
 	f.awaitMembers(t, "first", "second", "third")
 
@@ -221,7 +221,7 @@ func (f *fleet) joinWithoutAddress(t *testing.T) {
 	f.second.Must(t, "echo ORCH_DISCOVER=true >/etc/orch/env && ip link delete tailscale0 && systemctl restart orch")
 	f.laptop.Must(t, "scp /usr/local/bin/orch third:/usr/local/bin/")
 	f.third.Must(t, "echo "+f.first.Addr+" nodes.example.org >>/etc/hosts")
-	for _, line := range commandsIn(t, recipe(t, "install.md", "By hand", 2), 2) {
+	for _, line := range commandsIn(t, recipe(t, "install.md", "Join with `orch join`", 2), 2) {
 		agent := f.third.Command(t.Context(), line)
 		agent.Stderr = t.Output()
 		must(t, agent.Start())

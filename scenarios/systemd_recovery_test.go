@@ -51,7 +51,7 @@ func (f *fleet) separateClone(t *testing.T) {
 	f.third.Must(t, `ssh root@first 'systemctl stop orch && tar -cC / usr/local/bin/orch etc/systemd/system/orch.service var/lib/orch &&
 		systemctl start orch' | tar -xC / && systemctl daemon-reload && systemctl enable --now orch`)
 	f.third.Await(t, "ls /var/lib/orch", `(?m)^clone$`)
-	f.third.Must(t, recipe(t, "recovery.md", "A clone of a machine", 1))
+	f.third.Must(t, recipe(t, "recovery.md", "A cloned node", 1))
 	f.first.Await(t, "orch nodes --format '{{.Name}} {{.Status}}'", `^first ready\nsecond ready\nthird ready\n$`)
 }
 
@@ -122,7 +122,7 @@ func (f *fleet) restoreOnOldDisks(t *testing.T) {
 	f.first.Must(t, "scp cluster.orch passphrase third: && orch move pg.0 third")
 	awaitRuns(t, f.third, 3)
 	for _, m := range []*systemdtest.Machine{f.first, f.third} {
-		m.Must(t, recipe(t, "backup.md", "Old machines", 1))
+		m.Must(t, recipe(t, "backup.md", "Surviving hosts", 1))
 	}
 	// Without a trace of the first cluster, nothing on third tells a rehearsal that the restored one has the same jobs.
 	f.third.Must(t, "docker rm -f $(docker ps -aq) && docker network prune -f")
