@@ -1,6 +1,7 @@
 package rest_test
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -11,17 +12,30 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/jobfile"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 const jobFieldsPage = "../../.github/docs/job-fields.md"
 
+const jobFieldsExample = `name: web
+image: nginx:1.27
+replicas: 2
+env: {TZ: Europe/Berlin}
+resources: {cpus: 0.25, memory: 128MiB}
+`
+
 const jobFieldsIntro = `# Job fields
 
 <!-- Generated from the OpenAPI schema by make docs. To change a description, edit the field's comment in package api. -->
 
-These are the fields of a job's JSON, as you [submit it to the API](api.md#submit). Unknown fields are rejected.
+A job has the same fields in YAML and JSON, in a [job file](jobs.md) and [in the API](api.md#submit). Most jobs need only a few:
+
+` + "```yaml\n" + jobFieldsExample + "```" + `
+
+Unknown fields are rejected.
 
 - A *duration* is a string such as "90s", "1h30m" or "1d". A plain number means seconds.
 - A *size* is a number of bytes, or a string such as "64MiB".
@@ -43,6 +57,17 @@ func TestJobFieldsPage(t *testing.T) {
 	if want := testkit.Golden(t, jobFieldsPage, got); got != want {
 		t.Error("job-fields.md does not match the OpenAPI schema. To generate it: make docs")
 	}
+}
+
+func TestJobFieldsExampleIsValid(t *testing.T) {
+	file, err := jobfile.Parse([]byte(jobFieldsExample))
+	testkit.Must(t, err)
+
+	var job api.Job
+	decoder := json.NewDecoder(bytes.NewReader(file.JSON))
+	decoder.DisallowUnknownFields()
+	testkit.Must(t, decoder.Decode(&job))
+	equal(t, "memory", int64(job.Resources.Memory), int64(128<<20))
 }
 
 // fieldSchema holds the parts of an OpenAPI schema that the reference shows.

@@ -32,7 +32,7 @@ func commandsPage(root *cobra.Command) string {
 	// The best-known commands are visited first, so that they own the flags that they share with others.
 	owners := flagOwners{}
 	for _, s := range sections {
-		if s.command == "orch ps" || s.command == "orch run" {
+		if slices.Contains([]string{"orch ps", "orch run", "orch start"}, s.command) {
 			owners.fold(s)
 		}
 	}
@@ -40,6 +40,7 @@ func commandsPage(root *cobra.Command) string {
 	var b strings.Builder
 	b.WriteString("# The commands of orch\n\nThis page is generated from `orch help` by `make docs`.\n")
 	b.WriteString("A flag that several commands share is described once, and the other commands link to it.\n")
+	b.WriteString("Every command also accepts `--help`.\n")
 	for _, s := range sections {
 		text, shared := owners.fold(s)
 		fmt.Fprintf(&b, "\n## %s\n\n```\n%s\n```\n", s.command, text)
@@ -67,7 +68,6 @@ func helpSections(cmd *cobra.Command) []helpSection {
 		}
 	}
 	cmd.InitDefaultHelpFlag()
-	cmd.Flags().Lookup("help").Usage = "show the command's help" // the default names the command, so it could not be shared
 
 	text := commands.HelpText(cmd, 110, true)
 	if cmd.HasParent() { // said once is enough
@@ -90,9 +90,15 @@ var (
 type flagOwners map[string]string
 
 // fold removes the flags that other commands own from a section, and returns their names by owner. The section owns its remaining flags.
+// It also removes --help, which the page mentions once.
 func (o flagOwners) fold(s helpSection) (text string, shared map[string][]string) {
 	shared = map[string][]string{}
 	text = flagLine.ReplaceAllStringFunc(s.text+"\n\n", func(line string) string {
+		match := flagLine.FindStringSubmatch(line)
+		if match[2] == "--help" {
+			return ""
+		}
+
 		key := strings.Join(strings.Fields(line), " ")
 		owner := o[key]
 		if owner == "" || owner == s.command {
@@ -100,7 +106,6 @@ func (o flagOwners) fold(s helpSection) (text string, shared map[string][]string
 			return line
 		}
 
-		match := flagLine.FindStringSubmatch(line)
 		short := strings.ReplaceAll(strings.TrimSpace(match[1]), ",", "/")
 		shared[owner] = append(shared[owner], "`"+short+match[2]+"`")
 		return ""

@@ -26,8 +26,7 @@ Every flag can also be set as an environment variable, such as ORCH_DATA_DIR for
 Details:
 With --join, a new node joins the given peers. It retries forever and never creates its
 own cluster. The join is complete once another node has connected back to it. If that connection
-fails, for example behind NAT or a firewall, the node joins anyway and logs a note. If any node
-runs 0.3.0, the agent exits instead.
+fails, for example behind NAT or a firewall, the node joins anyway and logs a note.
 
 With --join dns:NAME, the node resolves NAME periodically and contacts every address. All nodes
 can therefore use the same --join and token, and start in any order. SRV records include a port.

@@ -55,8 +55,7 @@ the agent. If the new agent is not ready in time, the host rolls back automatica
 seconds, even if the SSH connection is lost. The next host is upgraded only when the node is
 ready and its tasks are running as before. The command is safe to run again.
 
-Connections to tasks stay open, except with agents of 0.4.0 or earlier. These agents are
-restarted, and their unit gets a drop-in that enables later reloads.
+Connections to tasks stay open.
 
 A binary that belongs to the orch package is not replaced. Upgrade the package first, then run
 this command to reload the agents. Settings are not changed.`,

@@ -113,7 +113,7 @@ allowed are closed.
 
 The command first lists the connections that would be blocked, based on traffic seen since the
 agents started, and asks for confirmation. It fails if a node is down, runs an older version of
-orch, or cannot filter packets. Nodes of 0.4.0 and earlier cannot join an isolated cluster.`,
+orch, or cannot filter packets.`,
 		Example: "  orch network isolate --dry-run\n  orch network isolate --yes",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
