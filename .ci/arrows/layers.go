@@ -8,7 +8,7 @@ import (
 
 // The layers, from the bottom up. A package may import those of its own layer, and of all layers that this rests on,
 // directly or not. Tests may import anything. A pattern that ends in "/..." includes the packages below it, and the
-// longest pattern wins.
+// longest pattern wins. Whatever their layer, the packages under api import only each other.
 var (
 	// No I/O.
 	pauses    = newLayer("pauses", "runtime/util/timing")
@@ -19,7 +19,7 @@ var (
 	core      = newLayer("core", "peer/core/...").on(auction)
 
 	// I/O that knows nothing of a node.
-	utilities = newLayer("utilities", "api/certs", "runtime/util/...", "runtime/oci")
+	utilities = newLayer("utilities", "api/certs", "api/mounterr", "runtime/util/...", "runtime/oci")
 	streams   = newLayer("streams", "api/attach").on(types)
 	httpAPI   = newLayer("HTTP", "api/...").on(streams, utilities)
 	links     = newLayer("links", "gossip/...").on(protocols, utilities)

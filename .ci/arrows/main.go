@@ -128,6 +128,8 @@ func check(p pkg) (faults []string) {
 		switch {
 		case ours && !own.mayImport(layerOf(to)):
 			faults = append(faults, fmt.Sprintf("%s must not import %s: it is not below the layer %q", self, to, own.name))
+		case ours && own != support && within(self, "api") && !within(to, "api"):
+			faults = append(faults, fmt.Sprintf("%s must not import %s: the packages under api import only each other", self, to))
 		case own == core && slices.Contains(impure, path):
 			faults = append(faults, fmt.Sprintf("%s must not import %s: it only decides", self, path))
 		case self == "api" && !allowedInAPI(path):

@@ -35,6 +35,9 @@ func TestCheck(t *testing.T) {
 		"grpc in orch":    {pkg: "cmd/orch", deps: []string{"!" + grpc}, want: "only for tests"},
 		"a log below":     {pkg: "peer/core", deps: []string{"!github.com/sirupsen/logrus"}},
 		"unknown package": {pkg: "util", want: "util is in no layer"},
+
+		"a utility of runtime under api": {pkg: "api/internal/redact", imp: []string{"runtime/util/timing"}, want: "import only each other"},
+		"a utility of api in a driver":   {pkg: "runtime/docker/internal/engine", imp: []string{"api/mounterr"}},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/runtime/util/mounterr"
+	"github.com/exitae337/orchestergo/api/mounterr"
 )
 
 // Nodes store a failure as a sentence, which other sentences quote and cut. Only the words before a quotation mark it, and nothing marks

@@ -14,7 +14,7 @@ import (
 	cerrdefs "github.com/containerd/errdefs"
 	"github.com/docker/docker/client"
 
-	"github.com/exitae337/orchestergo/runtime/util/mounterr"
+	"github.com/exitae337/orchestergo/api/mounterr"
 )
 
 // Explain turns the error of a call to the engine into one for users. ctx is the caller's context, whose error wins if it has ended.
