@@ -66,6 +66,11 @@ func words(page []byte) map[string]bool {
 			pattern = sharedFlag
 		}
 		for _, m := range pattern.FindAllStringSubmatch(line, -1) {
+			// Cobra gives every command --help, so the page no longer lists it.
+			if m[2] == "--help" {
+				continue
+			}
+
 			out[command+" "+m[2]] = true
 			if m[1] != "" {
 				out[command+" "+m[1]] = true
