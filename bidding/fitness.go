@@ -13,6 +13,12 @@ const volumesTerm = "volumes"
 // fitTerm names the term for how full a node is.
 const fitTerm = "fit"
 
+// balanceTerm names the term for how evenly a node's CPU and memory are reserved.
+const balanceTerm = "balance"
+
+// zoneTerm names the term for the job's other tasks in a node's zone.
+const zoneTerm = "zone"
+
 // siblingsTerm names the term for the job's other tasks on a node. With a weight of 0, the tasks do not stay apart either.
 const siblingsTerm = "siblings"
 
@@ -52,9 +58,9 @@ func (s *fitnessInput) terms() []api.Term {
 	spread := s.spread()
 	terms := []api.Term{
 		{Name: fitTerm, Value: s.fit(), Weight: fitWeight},
-		{Name: "balance", Value: s.balance(), Weight: balanceWeight},
+		{Name: balanceTerm, Value: s.balance(), Weight: balanceWeight},
 		{Name: siblingsTerm, Value: s.siblingsValue(), Weight: siblingsWeight * spread, Note: s.siblingsNote()},
-		{Name: "zone", Value: s.zoneValue(), Weight: zoneWeight * spread},
+		{Name: zoneTerm, Value: s.zoneValue(), Weight: zoneWeight * spread},
 		s.imageTerm(),
 		s.startTerm(),
 		s.failuresTerm(),
@@ -72,7 +78,7 @@ func (s *fitnessInput) terms() []api.Term {
 
 	for i, term := range terms {
 		terms[i].Value = round4(term.Value)                    // so that thousands of values fit into one message
-		terms[i].Weight = s.weights.of(term.Name, term.Weight) // simulations may override weights
+		terms[i].Weight = s.weights.of(term.Name, term.Weight) // experiments may override weights
 	}
 	return terms
 }

@@ -29,7 +29,7 @@ type Call struct {
 	ExistingVolumes map[api.NodeID]int `json:"existing_volumes,omitempty"`
 	// Assumed is what the receiver of a dry call is to assume. Versions up to 0.6.0 ignore it.
 	Assumed *Assumption `json:"assumed,omitempty"`
-	// Weights is nil except in simulations. It is neither sent nor received.
+	// Weights is nil except in simulations and experiments. It is neither sent nor received: each node fills in its own.
 	Weights Weights `json:"-"`
 }
 

@@ -14,10 +14,15 @@ type Prediction struct {
 // be alike in what only they know: images, volumes, GPUs in use, starts and failures.
 func (c *Candidate) Predict(call *Call) Prediction {
 	input := c.fitnessInput(call)
-	spreading := siblingsWeight*input.siblingsValue() + zoneWeight*input.zoneValue()
+	fit := call.Weights.of(fitTerm, fitWeight) * input.fit()
+	balance := call.Weights.of(balanceTerm, balanceWeight) * input.balance()
+	siblings := call.Weights.of(siblingsTerm, siblingsWeight*input.spread()) * input.siblingsValue()
+	zone := call.Weights.of(zoneTerm, zoneWeight*input.spread()) * input.zoneValue()
+
+	spreading := siblings + zone
 	return Prediction{
 		Standing: c.estimateStanding(call, call.Spread()),
-		score:    fitWeight*input.fit() + balanceWeight*input.balance() + input.spread()*spreading,
+		score:    fit + balance + spreading,
 	}
 }
 

@@ -98,12 +98,14 @@ type Spread struct {
 }
 
 // KeepsApart reports whether the job's tasks stay apart by zone and node, whatever the scores are.
-func KeepsApart(job *api.Job) bool { return job.Type == api.ServiceJob && !job.Pack }
+func KeepsApart(job *api.Job, weights Weights) bool {
+	return job.Type == api.ServiceJob && !job.Pack && weights.of(siblingsTerm, siblingsWeight) > 0
+}
 
 // Spread returns the spread of the job's tasks that are not on offer. It shares its maps with the call.
 func (c *Call) Spread() Spread {
 	return Spread{
-		Apart:     KeepsApart(&c.Job) && c.Weights.of(siblingsTerm, 1) > 0,
+		Apart:     KeepsApart(&c.Job, c.Weights),
 		OverLabel: c.Job.SpreadOver != "",
 		Nodes:     c.Siblings,
 		Zones:     c.Zones,

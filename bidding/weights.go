@@ -2,8 +2,8 @@ package bidding
 
 import "github.com/exitae337/orchestergo/api"
 
-// Weights replace the weights of score terms, by the name of the term. Only simulations use them: the scores of real nodes are
-// comparable because all have the same weights.
+// Weights replace the weights of score terms, by the name of the term. Only simulations and experiments use them. Scores are comparable
+// only if all nodes have the same weights, so those of real clusters are fixed. Weights must not be modified once they are in use.
 type Weights map[string]float64
 
 // DefaultTerms returns the terms that every bid has, with the weights of real nodes for a job that spreads.

@@ -185,6 +185,7 @@ func (au *Auctioneer) newCall(w *world.World, job *record.Job, auction action.Au
 		TemplateHash: job.Hash,
 		Slots:        auction.Slots,
 		TaskSize:     capacity.Sizes(w).SizeInCall(job, auction.Slots),
+		Weights:      w.Weights,
 	}
 	call.Job.Ports = job.Spec.HostPorts() // other ports reserve nothing on a node
 	call.Siblings, call.Zones = au.countSiblings(w, job, auction.Slots)

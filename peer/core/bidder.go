@@ -52,6 +52,7 @@ type LocalFacts struct {
 // Bid returns this node's response to an auctioneer's call for bids. It does not reserve any capacity.
 func (bd *Bidder) Bid(auctioneer api.NodeID, call bidding.Call, facts LocalFacts, now time.Time) bidding.Bid {
 	// Adapt the job to this node.
+	call.Weights = bd.cfg.Weights
 	call.Job = bd.machine.withAddresses(call.Job)
 	if bd.anyMustStopFirst(call) {
 		call.Job.Update.Order = api.StopFirst

@@ -87,7 +87,7 @@ func notePredecessor(w *world.World, job *record.Job, assignment, previous *reco
 // stacksByUpdate returns the value of [record.Assignment.Stacked]. A move that the new version requires does not count.
 func stacksByUpdate(w *world.World, job *record.Job, assignment, previous *record.Assignment) bool {
 	movesForUpdate := previous.Hash != assignment.Hash && previous.Owner() != assignment.Owner()
-	if !movesForUpdate || !bidding.KeepsApart(&job.Spec) || !w.IsSuitable(w.Node(previous.Owner()), job, previous.Key) {
+	if !movesForUpdate || !bidding.KeepsApart(&job.Spec, w.Weights) || !w.IsSuitable(w.Node(previous.Owner()), job, previous.Key) {
 		return false
 	}
 	return w.SharesNodeWithSibling(job, assignment) && !w.SharesNodeWithSibling(job, previous)

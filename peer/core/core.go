@@ -61,6 +61,8 @@ type Config struct {
 	SELinux   bool       // Docker confines containers with SELinux
 	MaxStarts int        // how many attempts the node starts at a time
 
+	Weights bidding.Weights // of the score; nil except in experiments
+
 	Started    time.Time
 	Fresh      bool          // this is the first node of a new cluster
 	Probation  bool          // the node does not act before NoteJoined is called
@@ -365,6 +367,7 @@ func (c *Core) view(now time.Time) *world.World {
 		Clones:      c.CloneCheck.clones,
 		EmptySince:  c.Auctioneer.empty.since,
 		Finishing:   c.Ledger.finishing,
+		Weights:     c.cfg.Weights,
 	}
 	w.Clock = c.Clock.state(w.Nodes, now)
 	c.attachIndex(w, c.index)

@@ -6,7 +6,7 @@
 question: How soon does a service recover from a power cut?
 nodes: 3
 profile: lan    # the timing of real nodes
-repeat: 6
+repeat: 10
 steps:
   - run: {name: web, replicas: 6}
   - wait: {job: web, is: running}

@@ -11,7 +11,7 @@ var builtin embed.FS
 func BuiltIn() []string {
 	return []string{
 		"one-dies", "all-but-one", "asked-dies", "half-and-half", "rolling-restart", "weekend-away", "relay-dies", "rebalance", "half-is-lost",
-		"many-die", "visitors-unplug", "visitors-split", "rising-load",
+		"many-die", "visitors-unplug", "visitors-split", "rising-load", "large-node-dies",
 	}
 }
 

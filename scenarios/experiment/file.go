@@ -103,6 +103,7 @@ type Case struct {
 	Nodes   int
 	NAT     bool
 	Profile string
+	Weights string // of the score on all nodes, such as "fit=2,balance=0"; "" is those of real nodes
 	Steps   []Step
 
 	listed []Machine // the nodes that the file describes; see [Case.Machines]

@@ -63,7 +63,7 @@ var (
 	jobKey  = Key{Name: "job", About: "name of the job", Type: jobType, Needed: true, set: func(s *Step, v any) { s.Job = v.(string) }}
 	nodeKey = Key{Name: "node", About: "which nodes", Type: targetType, Needed: true, set: func(s *Step, v any) { s.Target = v.(Target) }}
 	// Its cases are not named after the step, so that results of kill and unplug can be compared.
-	victimsKey = Key{Name: "node", About: "which nodes, or a number of random nodes; [0, 1] includes a control without the fault",
+	victimsKey = Key{Name: "node", About: "which nodes, or a number or share of random nodes; [0, 1] includes a control without the fault",
 		Type: targetType, Needed: true, caseName: "dead", set: nodeKey.set}
 	imageKey = Key{Name: "image", About: "runs this image with Docker; without one, the job runs plain processes",
 		Type: textType, set: func(s *Step, v any) { s.Image = v.(string) }}

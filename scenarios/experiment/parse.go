@@ -29,7 +29,7 @@ const (
 var profiles = []string{"fast", "lan"}
 
 // topKeys are the keys at the top level of an experiment's file.
-var topKeys = []string{"question", "nodes", "nat", "profile", "repeat", "steps", "measure", "expect"}
+var topKeys = []string{"question", "nodes", "nat", "profile", "weights", "repeat", "steps", "measure", "expect"}
 
 // A Fault is a mistake at one line of an experiment's file.
 type Fault struct {
@@ -102,7 +102,9 @@ func readCombinations(name string, defaults File, root *yaml.Node) (File, Faults
 			}
 		}
 		f.NAT = f.NAT || one.NAT
-		f.variants = append(f.variants, Case{Name: caseName(first.settings, choice), NAT: one.NAT, Steps: one.Steps, listed: p.listed})
+		f.variants = append(f.variants, Case{
+			Name: caseName(first.settings, choice), NAT: one.NAT, Weights: p.weights, Steps: one.Steps, listed: p.listed,
+		})
 	}
 	if len(faults) > 0 {
 		return f, faults
@@ -156,6 +158,7 @@ type parser struct {
 	faults  Faults
 	started []string  // the jobs that the steps so far run
 	listed  []Machine // the nodes that the file describes
+	weights string    // as in [Case]
 	inLoop  bool
 
 	settings []setting // those read so far
@@ -209,6 +212,8 @@ func (p *parser) file(f *File, root *yaml.Node) {
 			}
 		case "profile":
 			f.Profile = p.list(value, key, profiles)
+		case "weights":
+			p.weights = p.chooseWeights(value)
 		case "repeat":
 			f.Repeat = p.count(value, key, maxRepeat)
 		case "steps":

@@ -33,6 +33,8 @@ func Schema() []byte {
 			"nat": about(oneOrMore(object{"type": "boolean"}), "puts nodes behind NAT, as orch lab up --nat does; needs Linux and root"),
 			"profile": about(oneOrMore(object{"enum": profiles}),
 				"failure detection timing: fast (the default), or lan, the timing of real nodes"),
+			"weights": about(oneOrMore(object{"type": "string", "examples": []string{defaultWeights, "fit=2,balance=0"}}),
+				"weights of the score on all nodes, as in orch simulate --weights; quote each case"),
 			"repeat": about(upTo(maxRepeat), "runs of each combination, 10 by default"),
 			"steps": object{"type": "array", "minItems": 1, "items": object{"anyOf": steps},
 				"description": "what is done in each run, in this order"},
@@ -118,7 +120,7 @@ func (k Key) schema() object {
 	case durationType, delayType:
 		return object{"type": []string{"string", "number"}, "examples": []string{"500ms", "30s", "2m"}}
 	case targetType:
-		return object{"type": []string{"string", "integer"}, "minimum": 0, "examples": TargetExamples}
+		return object{"type": []string{"string", "integer"}, "minimum": 0, "examples": selectorExamples()}
 	case specType, labelsType:
 		return object{"type": "object"}
 	case rateType:

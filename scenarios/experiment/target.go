@@ -16,7 +16,7 @@ type Target struct {
 	InTurn bool   // one node after the other, each when all jobs run again
 	role   string
 	job    string
-	count  int
+	count  int // of nodes; for a share, the percentage
 	names  []string
 
 	optional bool // it may match no node, as in a control without faults
@@ -37,11 +37,33 @@ type View struct {
 	Tasks       func(job, node string) int
 }
 
-// TargetExamples show each way to name nodes.
-var TargetExamples = []string{
-	"n2", "n2, n3", "the node that was asked", "the coordinator of web", "the node with most tasks of web",
-	"the node with fewest tasks of web", "a relay", "0", "2", "any", "any two", "half", "all",
-	"all but one", "the rest", "all that are down", "all but one, in turn",
+// Selectors show each way to name nodes, with its meaning.
+var Selectors = []struct{ Example, About string }{
+	{"n2", "the node with that name"},
+	{"n2, n3", "several nodes by name"},
+	{"the node that was asked", "the first node that is up, which receives the scenario's API requests"},
+	{"the coordinator of web", "the node that places the job's tasks"},
+	{"the node with most tasks of web", "of several such nodes, the first"},
+	{"the node with fewest tasks of web", "of several such nodes, the first; it may have no task"},
+	{"a relay", "a node that connects two others; requires nat: true"},
+	{"0", "no node, as a control without the fault"},
+	{"2", "two random nodes, not the node n2"},
+	{"any", "one random node, which may have no task"},
+	{"any two", "two random nodes"},
+	{"30%", "that share of the nodes that are up, at random; rounded down, but at least one node unless it is 0%"},
+	{"half", "half of the nodes that are up, at random; rounded down"},
+	{"all", "all nodes that are up"},
+	{"all but one", "all nodes that are up, except for a random one"},
+	{"the rest", "in a cut, the nodes that are up and not on the other side"},
+	{"all that are down", "the nodes that were killed, unplugged or frozen"},
+	{"all but one, in turn", "with any selector: one node after the other, each when all jobs run again"},
+}
+
+func selectorExamples() (examples []string) {
+	for _, s := range Selectors {
+		examples = append(examples, s.Example)
+	}
+	return examples
 }
 
 const (
@@ -63,6 +85,7 @@ var roles = []struct {
 	{"fewest", regexp.MustCompile(`^the node with fewest tasks of ` + jobName + `$`)},
 	{"relay", regexp.MustCompile(`^a relay$`)},
 	{"any", regexp.MustCompile(`^any(?: ` + numbers + `)?$`)},
+	{"share", regexp.MustCompile(`^(100|\d{1,2}) ?%$`)},
 	{"half", regexp.MustCompile(`^half$`)},
 	{"all", regexp.MustCompile(`^all$`)},
 	{"all but", regexp.MustCompile(`^all but ` + numbers + `$`)},
@@ -72,7 +95,7 @@ var roles = []struct {
 
 const inTurn = ", in turn"
 
-// ParseTarget reads a phrase that names nodes, such as "any two". See [TargetExamples].
+// ParseTarget reads a phrase that names nodes, such as "any two". See [Selectors].
 func ParseTarget(s string) (Target, error) {
 	if count, err := strconv.Atoi(s); err == nil && count >= 0 {
 		return anyNodes(count), nil
@@ -90,15 +113,23 @@ func ParseTarget(s string) (Target, error) {
 		switch {
 		case r.role == "names":
 			t.names = strings.Split(strings.ReplaceAll(text, " ", ""), ",")
-		case len(m) > 1 && (r.role == "any" || r.role == "all but"):
+		case len(m) > 1 && (r.role == "any" || r.role == "share" || r.role == "all but"):
 			t.count = number(m[1])
-			t.optional = r.role == "any" && t.count == 0
+			t.optional = r.role != "all but" && t.count == 0
 		case len(m) > 1:
 			t.job = m[1]
 		}
 		return t, nil
 	}
-	return t, fmt.Errorf("invalid node selector %.60q: expected one of: %s", s, strings.Join(TargetExamples, "; "))
+
+	advice := "expected one of: " + strings.Join(selectorExamples(), "; ") + " (any means a random node)"
+	switch {
+	case strings.Contains(strings.ToLower(text), "random"):
+		advice = `"any" means a random node; for several, write "any two" or a share such as "30%"`
+	case strings.HasSuffix(text, "%"):
+		advice = "a share must be a whole number from 0% to 100%"
+	}
+	return t, fmt.Errorf("invalid node selector %.60q: %s", s, advice)
 }
 
 func number(s string) int {
@@ -141,6 +172,9 @@ func (t Target) Pick(v View, taken []string, r *rand.Rand) ([]string, error) {
 		}
 	case "most", "fewest":
 		return t.extreme(v)
+	case "share":
+		atLeast := min(1, t.count)
+		up = draw(up, max(atLeast, len(up)*t.count/100), r)
 	case "half":
 		up = draw(up, len(up)/2, r)
 	case "all but":

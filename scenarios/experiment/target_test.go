@@ -64,8 +64,8 @@ func TestPick(t *testing.T) {
 func seeded() *rand.Rand { return rand.New(rand.NewPCG(1, 2)) }
 
 func TestTargetExamples(t *testing.T) {
-	for _, s := range experiment.TargetExamples {
-		if _, err := experiment.ParseTarget(s); err != nil {
+	for _, s := range experiment.Selectors {
+		if _, err := experiment.ParseTarget(s.Example); err != nil {
 			t.Error(err)
 		}
 	}

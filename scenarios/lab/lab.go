@@ -54,6 +54,8 @@ type Config struct {
 	// Flags returns further flags for the agents of a node. Nil is none.
 	Flags func(node string) []string
 	Env   []string // further variables for all agents, NAME=VALUE
+	// Weights replace those of the score on all nodes, as in "fit=2,balance=0". Empty keeps the weights of real nodes.
+	Weights string
 	// Engines are the values of DOCKER_HOST of nodes that do not use the machine's own engine,
 	// by the name of the node: the first node is n1.
 	Engines map[string]string

@@ -274,14 +274,18 @@ func (n *Node) Run(ctx context.Context, verb ...string) error {
 	n.mu.Lock()
 	n.agent = a
 	n.mu.Unlock()
-	n.lab.logf("%s: %s, pid %d", n.Name, verb[0], a.pid)
+	n.lab.logf("%s: %s, pid %d, API %s", n.Name, verb[0], a.pid, n.APIAddr())
 	return nil
 }
+
+// WeightsVariable passes [Config.Weights] to the agents. Agents outside a lab ignore it.
+const WeightsVariable = "ORCHLAB_WEIGHTS"
 
 // env returns the environment of the node's agents.
 func (n *Node) env() []string {
 	env := append(cleanEnv(), n.lab.cfg.Env...)
-	if n.lab.cfg.Driver == "docker" { // a join also waits for the engine, which may be busy
+	env = append(env, WeightsVariable+"="+n.lab.cfg.Weights) // also if it is empty, to replace an inherited value
+	if n.lab.cfg.Driver == "docker" {                        // a join also waits for the engine, which may be busy
 		env = append(env, "ORCH_JOIN_TIMEOUT=20s")
 	}
 	if host, ok := n.lab.cfg.Engines[n.Name]; ok {

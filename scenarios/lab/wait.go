@@ -75,3 +75,6 @@ func Pause(ctx context.Context, d time.Duration) error {
 	timing.Sleep(ctx, d)
 	return ctx.Err()
 }
+
+// WarmUp is how long a cluster needs after its start until it places every job at once. A node holds no auctions in its first two seconds.
+const WarmUp = 2*time.Second + 100*time.Millisecond

@@ -156,7 +156,7 @@ func (c *cluster) spreadOf(j *record.Job) bidding.Spread {
 		return spread
 	}
 
-	call := bidding.Call{Job: j.Spec, Siblings: map[api.NodeID]int{}, Zones: map[string]int{}}
+	call := bidding.Call{Job: j.Spec, Siblings: map[api.NodeID]int{}, Zones: map[string]int{}, Weights: c.Weights}
 	for slot := range c.DesiredSlots(j) {
 		t := c.AssignmentOf(j.Slot(slot))
 		if t != nil && t.State.Live() && c.Node(t.Owner()).Alive {

@@ -88,7 +88,7 @@ func (f *forecast) callFor(state placement, t *task) *bidding.Call {
 	call := state.calls[t.Key.Job]
 	if call == nil {
 		before := f.spreadOf(t.job)
-		call = &bidding.Call{Job: t.job.Spec, Siblings: maps.Clone(before.Nodes), Zones: maps.Clone(before.Zones)}
+		call = &bidding.Call{Job: t.job.Spec, Siblings: maps.Clone(before.Nodes), Zones: maps.Clone(before.Zones), Weights: f.Weights}
 		call.CountSibling(f.lost.ID, f.lost.ZoneOf(t.job), -before.Nodes[f.lost.ID])
 		state.calls[t.Key.Job] = call
 	}

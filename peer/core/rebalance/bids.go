@@ -8,8 +8,9 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// A bid is the score of a node for one task, or 0 if it refuses.
+// A bid is the score of a node for one task.
 type bid struct {
+	accepts  bool // false if the node refuses; with the weights of an experiment, a node that accepts can score 0
 	score    float64
 	standing bidding.Standing // its Shortfall is set only in job.currentBids
 	version  int              // the node's version when the bid was computed
@@ -36,7 +37,7 @@ func (j *job) bestMoveOf(t task, source *node) Move {
 	best := bid{standing: current.standing}
 	for i, offer := range j.offersFor(t, source) {
 		target := j.targets[i]
-		if target == source || offer.score == 0 || target.shortfall(t.size) > 0 {
+		if target == source || !offer.accepts || target.shortfall(t.size) > 0 {
 			continue
 		}
 		if cmp.Or(offer.standing.Compare(best.standing), cmp.Compare(best.score, offer.score)) < 0 {
@@ -120,11 +121,13 @@ func (j *job) bidOf(n *node, t task) bid {
 		Siblings:    j.siblings,
 		Zones:       j.zones,
 		TaskSize:    t.roughSize(),
+		Weights:     j.weights,
 	}
 	call.Job.Ports = nil // ingress ports reserve nothing on a node, and tasks with other ports never move
 
 	result := bid{standing: call.Spread().Standing(n.ID, bidder.Zone), version: n.version}
 	if scores := bidding.MakeBid(call, bidder).Scores; len(scores) > 0 {
+		result.accepts = true
 		result.score = scores[0]
 	}
 	return result

@@ -107,7 +107,7 @@ func (l *layout) job(stored *record.Job) *room.Job {
 		return job
 	}
 
-	job := &room.Job{Name: spec.Name, Needs: spec.Resources, Spread: emptySpread(spec)}
+	job := &room.Job{Name: spec.Name, Needs: spec.Resources, Spread: emptySpread(l.w, spec)}
 	job.ZoneOf = func(node *room.Node) string { return l.w.Node(node.ID).ZoneOf(stored) }
 	job.Accepts = func(node *room.Node) bool {
 		return l.admits(node.ID, world.NewTask{Job: stored}) && l.scope.mayReceive(stored, node.ID)
@@ -127,8 +127,8 @@ func (l *layout) admits(node api.NodeID, task world.NewTask) bool {
 }
 
 // emptySpread returns the auction's rules for spreading a job, without any tasks.
-func emptySpread(spec *api.Job) bidding.Spread {
-	call := bidding.Call{Job: *spec, Siblings: map[api.NodeID]int{}, Zones: map[string]int{}}
+func emptySpread(w *world.World, spec *api.Job) bidding.Spread {
+	call := bidding.Call{Job: *spec, Siblings: map[api.NodeID]int{}, Zones: map[string]int{}, Weights: w.Weights}
 	return call.Spread()
 }
 

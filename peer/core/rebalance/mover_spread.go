@@ -28,7 +28,7 @@ func (m *Mover) spread(w *world.World, waiters []*capacity.Waiter) []Move {
 
 	var due []*record.Job
 	for job := range w.Index.With(index.SeveralTasks).Values() {
-		if !bidding.KeepsApart(&job.Spec) || !isStacked(w, job) {
+		if !bidding.KeepsApart(&job.Spec, w.Weights) || !isStacked(w, job) {
 			continue
 		}
 		if w.Coordinator(job) != w.Self && !hasBacklog || !hasUnusedNode(w, job, s, hasBacklog) {
@@ -131,7 +131,7 @@ func isStacked(w *world.World, job *record.Job) bool {
 // its movable tasks went there. It needs no layout, which costs a pass over all tasks of the cluster.
 // With afterBatch, the capacity of batch tasks counts too.
 func hasUnusedNode(w *world.World, job *record.Job, s scope, afterBatch bool) bool {
-	spread := emptySpread(&job.Spec)
+	spread := emptySpread(w, &job.Spec)
 	for task := range liveTasks(w, job) {
 		spread.Nodes[task.Owner()]++
 		spread.Zones[w.Node(task.Owner()).ZoneOf(job)]++

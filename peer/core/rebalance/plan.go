@@ -149,6 +149,8 @@ type cluster struct {
 	byID  map[api.NodeID]*node
 	jobs  []*job // the jobs with movable tasks, sorted by name
 
+	weights bidding.Weights
+
 	placementHash uint64 // a hash of how many tasks of which job and size each node has gained or lost
 }
 
@@ -174,6 +176,7 @@ type job struct {
 	zones    map[string]int        // the same by zone, as in a call for bids
 	targets  []*node               // the nodes that may receive tasks of the job
 	apart    bidding.Apart         // keeps planned moves from joining the jobs of a group
+	weights  bidding.Weights
 
 	// Cached bids. A bid stays valid until its node or the job changes, and most moves change neither.
 	currentBids map[int]bid           // the bid of each task's current node, by slot
@@ -229,7 +232,7 @@ func emptyCluster(w *world.World) *cluster {
 	nodes := slices.SortedFunc(maps.Values(byID), func(a, b *node) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
-	return &cluster{nodes: nodes, byID: byID}
+	return &cluster{weights: w.Weights, nodes: nodes, byID: byID}
 }
 
 // addLiveTasks adds the job's live tasks to the model, and returns those that are not allowed to move.
@@ -268,6 +271,7 @@ func whyJobStays(w *world.World, stored *record.Job) *reason.Reason {
 func (c *cluster) newJob(stored *record.Job, s scope) *job {
 	j := &job{
 		Job:         stored,
+		weights:     c.weights,
 		tasks:       map[api.NodeID][]task{},
 		siblings:    map[api.NodeID]int{},
 		zones:       map[string]int{},

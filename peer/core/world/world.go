@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/index"
@@ -49,6 +50,8 @@ type World struct {
 
 	Memory            map[record.SlotKey]*SlotMemory // what this node remembers of slots; most slots have no entry
 	AuctionInProgress map[string]bool                // the names of the jobs for which this node holds an auction now
+
+	Weights bidding.Weights // of the score; nil except in experiments
 
 	// Caches.
 	RankCache     *RankCache                   // the order of nodes for each job; nil to compute it each time

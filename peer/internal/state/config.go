@@ -15,6 +15,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/addresses/lan"
 	"github.com/exitae337/orchestergo/peer/core/planted"
@@ -41,6 +42,7 @@ type Config struct {
 	PublishOn     netip.Addr // where ports without an address are published; the zero Addr is all addresses
 	NoDomains     bool       // this node serves no domains, and leaves ports 80 and 443 to other programs
 	Capacity      api.Resources
+	Weights       bidding.Weights // of the score; nil except in experiments, where all nodes must have the same
 	Labels        map[string]string
 	OS, Arch      string
 	GPUs          int // how many the containers of this node can use

@@ -56,7 +56,7 @@ func (s *State) newCore(now time.Time) *core.Core {
 		SELinux:      confiner != nil && confiner.UsesSELinux(),
 		OwnPorts:     append([]int{cfg.GossipPort, cfg.PeerPort}, cfg.APIPorts...), PublishOn: cfg.PublishOn, NoDomains: cfg.NoDomains,
 		MaxStarts: MaxStarts(), Started: now, Fresh: cfg.Fresh, Probation: cfg.Probation, EndedBoots: cfg.Ended, Settle: settle, Leftover: leftover,
-		Cluster: cluster{s}, Random: rand.Float64, NewID: newBoot, Log: s.Log, Zones: Zone,
+		Cluster: cluster{s}, Random: rand.Float64, NewID: newBoot, Log: s.Log, Zones: Zone, Weights: cfg.Weights,
 		Changed: func(ch core.Changed) { s.tracker.RecordChanged(ch) },
 		Failed:  s.Metrics.failed, Restarted: s.Metrics.JobRestarts.add,
 		Retried: s.Revisions.Bump, Finishing: func() { Signal(s.Finishing) },

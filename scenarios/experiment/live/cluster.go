@@ -15,6 +15,7 @@ func labConfig(cfg Config, c experiment.Case) lab.Config {
 	setup := lab.Config{
 		Binary: cfg.Binary, Dir: cfg.Dir, Driver: cfg.Driver, Network: cfg.Network, Uplinks: true, Profile: c.Profile, Log: cfg.Log,
 		VolumePrefix: fmt.Sprintf("lab-%08x-", rand.Uint32()), // not from the seed, which experiments share
+		Weights:      c.Weights,
 	}
 	if c.NAT {
 		setup.Places = lab.Places(c.Nodes)

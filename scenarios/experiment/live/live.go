@@ -98,7 +98,7 @@ func Run(ctx context.Context, cfg Config, c experiment.Case, r *rand.Rand) (even
 		}
 		return nil, fmt.Errorf("start %d nodes: %w", c.Nodes, err)
 	}
-	if err := lab.Pause(ctx, warmUp); err != nil {
+	if err := lab.Pause(ctx, lab.WarmUp); err != nil {
 		return nil, err
 	}
 

@@ -10,9 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 )
 
-// warmUp is the pause between the start of a cluster and the first step. A node holds no auctions in its first two seconds.
-const warmUp = 2*time.Second + 100*time.Millisecond
-
 // longestInitialDelay is slow enough for the failure detector to treat a link as distant, and fast enough for a cluster to form.
 const longestInitialDelay = 100 * time.Millisecond
 

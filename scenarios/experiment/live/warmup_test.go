@@ -10,11 +10,12 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 func TestWarmUpOutlastsTheGraceOfNewNodes(t *testing.T) {
-	if warmUp <= core.NewNodeGrace {
-		t.Errorf("got %s, want more than %s", warmUp, core.NewNodeGrace)
+	if lab.WarmUp <= core.NewNodeGrace {
+		t.Errorf("got %s, want more than %s", lab.WarmUp, core.NewNodeGrace)
 	}
 }
 

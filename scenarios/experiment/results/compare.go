@@ -17,6 +17,8 @@ type Difference struct {
 	P       float64 `json:"p"`       // how likely it is that chance alone makes the runs differ so much
 	Differs bool    `json:"differs"` // the difference is more than noise
 	TooFew  bool    `json:"too_few"` // there are too few runs to find any difference
+
+	caseB string // the case of B, which differs from Case if two cases of one result are compared
 }
 
 // Compare compares the combinations and measures that both results have, with the Mann-Whitney U test. Among
@@ -33,10 +35,21 @@ func Compare(a, b *Result) []Difference {
 			if !ok || !also || !slices.Contains(b.File.Measure, m) {
 				continue
 			}
-			all = append(all, Difference{Case: name, Measure: m, Unit: fa.Unit, A: fa.Median, B: fb.Median, RunsA: fa.Runs, RunsB: fb.Runs,
-				P: pValue(fa.values, fb.values), TooFew: min(fa.Runs, fb.Runs) < fewRuns})
+			all = append(all, differenceOf(fa, fb))
 		}
 	}
+	markDifferences(all)
+	return all
+}
+
+// differenceOf tests two figures of one measure against each other. It leaves Differs to [markDifferences].
+func differenceOf(a, b Figure) Difference {
+	return Difference{Case: a.Case, Measure: a.Measure, Unit: a.Unit, A: a.Median, B: b.Median, RunsA: a.Runs, RunsB: b.Runs,
+		P: pValue(a.values, b.values), TooFew: min(a.Runs, b.Runs) < fewRuns, caseB: b.Case}
+}
+
+// markDifferences sets Differs by Holm's method.
+func markDifferences(all []Difference) {
 	order := make([]*Difference, len(all))
 	for i := range all {
 		order[i] = &all[i]
@@ -48,5 +61,4 @@ func Compare(a, b *Result) []Difference {
 		}
 		d.Differs = !d.TooFew
 	}
-	return all
 }

@@ -67,7 +67,8 @@ func explain(names []string) string {
 // Conditions returns a line that says which faults and profiles the result has measured.
 func (r *Result) Conditions() string { return conditionsOf(r.Runs...).String() }
 
-// Mismatches returns the warnings for a comparison of two results: if their faults, profiles or rules differ, and if runs lack values.
+// Mismatches returns the warnings for a comparison of two results: if their faults, profiles or rules differ, if runs lack values, and if
+// faults hit nothing.
 func Mismatches(a, b *Result) []string {
 	first, second := conditionsOf(a.Runs...), conditionsOf(b.Runs...)
 
@@ -88,11 +89,23 @@ func Mismatches(a, b *Result) []string {
 		warnings = append(warnings, fmt.Sprintf("The measuring rules differ: A is from orch %s, B from orch %s.", a.Version, b.Version))
 	}
 
-	for _, sentence := range a.gaps() {
+	for _, sentence := range a.caveats() {
 		warnings = append(warnings, "A: "+sentence)
 	}
-	for _, sentence := range b.gaps() {
+	for _, sentence := range b.caveats() {
 		warnings = append(warnings, "B: "+sentence)
 	}
 	return warnings
+}
+
+// caveats returns the sentences about one result that the reader of a comparison needs.
+func (r *Result) caveats() []string {
+	sentences := r.gaps()
+	if r.zerosNote() != "" {
+		return append(sentences, r.repairSummary()+" The table counts such faults as repaired in 0 s.")
+	}
+	if text := r.missedWarning(); text != "" {
+		return append(sentences, text)
+	}
+	return sentences
 }

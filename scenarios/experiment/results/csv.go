@@ -11,6 +11,29 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
+// columns explain the CSV files in a result's README: the file, the column and its meaning.
+var columns = [][3]string{
+	{"all", "`run`", "the number of the run, from 1, in the order in which they ran"},
+	{"all", "`case`", "the values of the settings that have several, such as dead=1; empty if there is only one case"},
+	{"runs.csv", "`nodes`", "the number of nodes at the start"},
+	{"runs.csv", "`profile`", "the timing of failure detection: fast or lan"},
+	{"runs.csv", "one for each measure", "the run's value; the name has underscores for spaces and dashes"},
+	{"runs.csv", "`busy`", "the share of the host's CPUs that was in use during the run, from 0 to 1"},
+	{"runs.csv", "`failed`", "what timed out; empty if the run finished"},
+	{"runs.csv", "`fault`", "the kinds of faults in the run, joined by +, or none"},
+	{"samples.csv", "`measure`", "the name of the measure"},
+	{"samples.csv", "`subject`", "the fault, job or task that was measured; empty if the value is about the whole run"},
+	{"samples.csv", "`at`", "the instant at which the measured time began"},
+	{"samples.csv", "`value`", "the time or count"},
+	{"samples.csv", "`note`", "why the value is missing, infinite or a lower bound, or that the fault " + hitNothing},
+	{"tasks.csv", "`job`, `task`", "the names of the job and the task"},
+	{"tasks.csv", "`type`", "service, batch or global"},
+	{"tasks.csv", "`submitted`", "the instant from which the task was wanted"},
+	{"tasks.csv", "`started`", "the instant at which the task first ran"},
+	{"tasks.csv", "`ended`", "the instant at which a batch task completed; empty for other tasks"},
+	{"tasks.csv", "`waited`", "the total time in which the task was wanted and ran on no node, including after faults"},
+}
+
 // WriteCSV writes a row for each run.
 func (r *Result) WriteCSV(w io.Writer) error {
 	head := []string{"run", "nodes", "profile", "case"}

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 	"github.com/exitae337/orchestergo/scenarios/experiment"
 )
 
@@ -25,43 +24,56 @@ const (
 // Create makes the folder of a result that has no runs yet. It must not exist.
 func (r *Result) Create(dir string) error {
 	r.Rules = currentRules
-	if err := os.Mkdir(dir, 0o755); err != nil {
+	if err := r.Owner.mkdir(dir); err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(dir, ScenarioFile), []byte(r.File.Text), 0o644); err != nil {
+	if err := r.Owner.write(filepath.Join(dir, ScenarioFile), os.O_TRUNC, text(r.File.Text)); err != nil {
 		return err
 	}
 	return r.writeAbout(dir)
 }
 
+// text returns a function that writes s.
+func text(s string) func(io.Writer) error {
+	return func(w io.Writer) error {
+		_, err := io.WriteString(w, s)
+		return err
+	}
+}
+
+// writeAbout replaces about.json in one step, so that the finished runs stay readable if the program is killed.
 func (r *Result) writeAbout(dir string) error {
 	b, err := json.MarshalIndent(r.About, "", "  ")
 	if err != nil {
 		return err
 	}
-	name := filepath.Join(dir, aboutFile)
-	if err := atomicfile.Replace(name, append(b, '\n')); err != nil {
+
+	next := filepath.Join(dir, ".new-"+aboutFile)
+	if err := r.Owner.write(next, os.O_TRUNC, text(string(b)+"\n")); err != nil {
 		return err
 	}
-	return os.Chmod(name, 0o644) // as the other files, for users who ran it with sudo
+	return os.Rename(next, filepath.Join(dir, aboutFile))
 }
 
 // Add adds a run to the result and to its folder.
 func (r *Result) Add(dir string, run Run) error {
 	r.measure(&run)
 	r.Runs = append(r.Runs, run)
-	f, err := os.OpenFile(filepath.Join(dir, eventsFile), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+
+	err := r.Owner.write(filepath.Join(dir, eventsFile), os.O_APPEND, func(f io.Writer) (err error) {
+		w := bufio.NewWriter(f)
+		enc := json.NewEncoder(w)
+		enc.SetEscapeHTML(false)
+		for _, e := range run.Events {
+			e.Run = run.Number
+			err = errors.Join(err, enc.Encode(e))
+		}
+		return errors.Join(err, w.Flush())
+	})
 	if err != nil {
 		return err
 	}
-	w := bufio.NewWriter(f)
-	enc := json.NewEncoder(w)
-	enc.SetEscapeHTML(false)
-	for _, e := range run.Events {
-		e.Run = run.Number
-		err = errors.Join(err, enc.Encode(e))
-	}
-	return errors.Join(err, w.Flush(), f.Close(), r.writeAbout(dir))
+	return r.writeAbout(dir)
 }
 
 // Read reads a result from its folder. The error names the file that is missing or wrong.
@@ -137,23 +149,13 @@ func (r *Result) readEvents(name string) error {
 // WriteReports writes the reports (CSV, LaTeX, Markdown, SVG and HTML) into dir, and replaces those that are there. The result must
 // have a run.
 func (r *Result) WriteReports(dir string) error {
-	text := func(s string) func(io.Writer) error {
-		return func(w io.Writer) error {
-			_, err := io.WriteString(w, s)
-			return err
-		}
-	}
 	for name, write := range map[string]func(io.Writer) error{
 		"runs.csv": r.WriteCSV, "samples.csv": r.writeSamples, "tasks.csv": r.writeTasks,
 		"table.tex": text(r.TeX()), "README.md": text(r.Readme()),
 		"figure.svg": text(r.Figure()), "report.html": r.WritePage,
 	} {
-		f, err := os.Create(filepath.Join(dir, name))
-		if err != nil {
+		if err := r.Owner.write(filepath.Join(dir, name), os.O_TRUNC, write); err != nil {
 			return err
-		}
-		if err := errors.Join(write(f), f.Close()); err != nil {
-			return fmt.Errorf("write %s: %w", f.Name(), err)
 		}
 	}
 	return nil

@@ -46,7 +46,7 @@ type gap struct {
 var (
 	unmeasured = gap{"has no value", func(s Sample) bool { return math.IsNaN(s.Value) }}
 	unfinished = gap{"counts as infinite", func(s Sample) bool { return s.Value == Never }}
-	lowerBound = gap{"is a lower bound", func(s Sample) bool { return s.Value < Never && s.Note != "" }}
+	lowerBound = gap{"is a lower bound", func(s Sample) bool { return s.Value < Never && s.Note != "" && !s.noRepair }}
 )
 
 // in describes in how many of the runs a measure has the gap, and why in the first of them. It returns "" if no run has it.

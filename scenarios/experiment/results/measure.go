@@ -17,7 +17,10 @@ type Sample struct {
 	Subject string  // the fault, job or task; "" if the value is about the whole run
 	At      float64 // when the measured time began
 	Value   float64 // NaN if it could not be measured
-	Note    string  // why the value is NaN, Never or only a lower bound
+	Note    string  // why the value is NaN, Never, only a lower bound, or no real repair
+
+	noRepair bool // of "repaired": the fault left nothing to repair, so the value is 0
+	missed   bool // with noRepair: the fault could have removed a task, unlike the restart of an agent or a fault before the first job
 }
 
 // Measure computes one value for each measure of a run from its events, which are sorted. A measure without samples, such as the repair

@@ -66,6 +66,13 @@ func (m *meter) take(e Event) {
 		m.begin("noticed", faultText(e), e)
 		repair := m.begin("repaired", faultText(e), e)
 		repair.pending = m.ledger.removedSince(cutOffBefore)
+
+		needsRepair := func(t *entry) bool { return !m.ledger.isDone(t, repair.version) } // a global task leaves with its node
+		if !slices.ContainsFunc(repair.pending, needsRepair) {
+			repair.noRepair = true
+			repair.missed = e.What != LabRestart && len(m.ledger.all) > 0
+			repair.Note = "the fault " + hitNothing
+		}
 	case grows, e.What == LabUpdated:
 		start := m.begin("started", e.Job, e)
 		start.pending = slices.Clone(m.ledger.wanted[e.Job])

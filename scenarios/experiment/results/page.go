@@ -34,7 +34,7 @@ func (r *Result) WritePage(w io.Writer) error {
 		"Style": template.CSS(dashboard.Style),
 		// the drawing escapes its texts
 		"R": r, "Figures": r.Figures(), "Figure": template.HTML(r.Figure()), "Verdicts": r.Verdicts(), "Warnings": r.Warnings(),
-		"Runs": r.shown(), "Method": r.method(), "Setting": r.setting(), "Took": spanText(r.Took),
+		"Contrasts": r.Contrasts(), "Runs": r.realRepairs().shown(), "Method": r.method(), "Setting": r.setting(), "Took": spanText(r.Took),
 	})
 }
 
@@ -44,6 +44,16 @@ func (r *Result) shown() []shownRun {
 	var all []shownRun
 	for _, name := range r.Cases() {
 		runs := r.of(name)
+
+		// The chart of a run without a repair says nothing about repairs.
+		unrepaired := func(run Run) bool {
+			_, repaired := run.Values["repaired"]
+			return !repaired
+		}
+		if withRepairs := slices.DeleteFunc(slices.Clone(runs), unrepaired); len(withRepairs) > 0 && order[0] == "repaired" {
+			runs = withRepairs
+		}
+
 		slices.SortStableFunc(runs, func(a, b Run) int {
 			for _, m := range order {
 				if d := a.Values[m] - b.Values[m]; d != 0 && !math.IsNaN(d) {

@@ -9,7 +9,8 @@ import (
 // A Result is an experiment with its runs.
 type Result struct {
 	About
-	File experiment.File `json:"-"`
+	File  experiment.File `json:"-"`
+	Owner *Owner          `json:"-"` // of the files and the directory that are created
 }
 
 // About describes an experiment beyond its events: the command, the version, the machine and the runs. It is stored as about.json.

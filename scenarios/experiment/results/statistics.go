@@ -149,6 +149,9 @@ func (r *Result) Warnings() []string {
 		warn("A link became slow after its nodes had connected, so they still detected failures as on a fast link. " +
 			"To measure a network that is always slow, make slow the first step.")
 	}
+	if text := r.missedWarning(); text != "" {
+		warn("%s", text)
+	}
 	if r.Rules == 0 {
 		warn("This result was %s.", oldRules)
 	}

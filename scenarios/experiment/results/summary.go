@@ -21,10 +21,24 @@ var subjects = map[string]string{
 	experiment.SlowestRequest: "time of the slowest request",
 }
 
-// Summary states the main result in one sentence.
+// Summary states the main result. It leaves out the repair times of faults that hit nothing.
 func (r *Result) Summary() string {
+	measures := r.headlineMeasures()
+	if !slices.Contains(measures, "repaired") || r.zerosNote() == "" {
+		return r.summaryOf(measures)
+	}
+
+	others := slices.DeleteFunc(measures, func(m string) bool { return m == "repaired" })
+	if len(others) == 0 {
+		return r.repairSummary()
+	}
+	return r.repairSummary() + " " + r.summaryOf(others)
+}
+
+// summaryOf states the medians of the measures in one sentence.
+func (r *Result) summaryOf(measures []string) string {
 	var clauses []string
-	for _, measure := range r.headlineMeasures() {
+	for _, measure := range measures {
 		subject := cmp.Or(subjects[measure], measure)
 		if experiment.MeasureNamed(measure).Unit == "" && measure != experiment.ResponseRatio {
 			subject = "number of " + measure

@@ -77,26 +77,34 @@ const figureWidth = 1250
 func (r *Result) Figure() string {
 	cases, measures := r.Cases(), r.File.Measure
 	const top, high, gap = 34, 190, 62
-	wide := math.Max(150, 30+72*float64(len(cases)))
-	below := 20.0 // for the names of the cases
+	below, caseWidth := 20.0, 72.0 // for the names of the cases
 	for _, name := range cases {
 		below = math.Max(below, 12*float64(len(strings.Fields(name)))+8)
+		for _, setting := range strings.Fields(name) {
+			caseWidth = math.Max(caseWidth, 5.5*float64(len(setting)))
+		}
 	}
-	measured := r.Conditions()
-	captionWidth := 32 + 5.5*float64(len(measured))
+	wide := math.Max(150, 30+caseWidth*float64(len(cases)))
+
+	captions := []string{"One dot is one run with a fresh cluster. Bars are medians with their 95% intervals.", r.Conditions()}
+	if note := r.zerosNote(); note != "" {
+		captions = append(captions, note)
+	}
+	captionWidth := 32 + 5.5*float64(len(r.Conditions()))
 
 	// Panels wrap into rows, so that the figure stays readable on a page.
 	across, down := wide+gap+14, top+high+below
 	columns := max(1, min(len(measures), int(figureWidth/across)))
 	bottom := down * math.Ceil(float64(len(measures))/float64(columns))
-	d := newDrawing(max(520, captionWidth, 20+float64(columns)*across), bottom+44)
+	d := newDrawing(max(520, captionWidth, 20+float64(columns)*across), bottom+12+16*float64(len(captions)))
 	for i, m := range measures {
 		row, column := i/columns, i%columns
 		r.panel(d, m, cases, 72+float64(column)*across, top+float64(row)*down, wide, high)
 	}
 
-	d.text(16, bottom+16, "start", "One dot is one run with a fresh cluster. Bars are medians with their 95% intervals.", footnote)
-	d.text(16, bottom+32, "start", measured, footnote)
+	for i, caption := range captions {
+		d.text(16, bottom+16*float64(i+1), "start", caption, footnote)
+	}
 	return d.String()
 }
 

@@ -19,7 +19,7 @@ var (
 // TeX returns the figures as a table for LaTeX. It needs no package.
 func (r *Result) TeX() string {
 	var b strings.Builder
-	question := inTeX.Replace(clean(r.File.Question + " " + r.Conditions()))
+	question := inTeX.Replace(clean(r.File.Question + " " + r.Conditions() + " " + r.zerosNote()))
 	fmt.Fprintf(&b, `%% \input{table} shows this table, and \ref{tab:%s} refers to it.
 \begin{table}
 \centering
@@ -76,6 +76,12 @@ func (r *Result) Readme() string {
 	for _, w := range r.Warnings() {
 		p("- **Warning**: %s", inMarkdown.Replace(clean(w)))
 	}
+	if contrasts := r.Contrasts(); len(contrasts) > 0 {
+		p("\n## Which cases differ\n")
+		for _, sentence := range contrasts {
+			p("- %s", inMarkdown.Replace(sentence))
+		}
+	}
 	p("\n## Method\n")
 	for _, line := range r.method() {
 		p("%s\n", inMarkdown.Replace(line))
@@ -103,6 +109,13 @@ func (r *Result) Readme() string {
 		p("| %s | %s |", row[0], row[1])
 	}
 	p("\nTo regenerate the reports from `%s`, `%s` and `%s`, run `orch scenario report .`", eventsFile, aboutFile, ScenarioFile)
+
+	p("\n## Columns of the CSV files\n")
+	p("Times are in seconds, and instants count from the first step. `inf` means that something never happened, and an empty cell " +
+		"means no value.\n\n| file | column | meaning |\n|---|---|---|")
+	for _, row := range columns {
+		p("| %s | %s | %s |", row[0], row[1], row[2])
+	}
 	return b.String()
 }
 
@@ -115,6 +128,15 @@ func (r *Result) method() []string {
 			"if one of these times never ended. The table has the median over the runs, with a 95% confidence interval from order " +
 			"statistics, which assumes nothing about the distribution. The 90th percentile is also over the runs' values, so it is " +
 			"not the tail of single tasks. The maximum covers every fault, start and task, as listed in samples.csv. No run was left out.",
+	}
+
+	if r.zerosNote() != "" {
+		paragraphs = append(paragraphs, "A fault that "+hitNothing+" counts as 0 s in the table and the figure. The summary and the "+
+			"comparison of cases use only the real repairs.")
+	}
+	if len(r.Cases()) > 1 {
+		paragraphs = append(paragraphs, "Cases that differ in one setting are compared by a two-sided Mann-Whitney U test of the runs' "+
+			"values. Holm's correction keeps the chance of any false difference below 5%. A small difference can go undetected.")
 	}
 
 	usesIdeal := func(m string) bool { return strings.HasPrefix(m, experiment.Ideal) || m == experiment.ResponseRatio }

@@ -220,7 +220,11 @@ func (s *server) add(ctx context.Context, count int) error {
 			}
 		}
 	}
-	return nil
+
+	if len(s.lab.Nodes()) == 1 { // a single node need not wait for others
+		return nil
+	}
+	return lab.Pause(ctx, lab.WarmUp)
 }
 
 // openProxy makes the API of a node in its own network namespace, which is a Unix socket, reachable at a free loopback port.
@@ -271,7 +275,7 @@ func (s *server) named(names []string) ([]*lab.Node, error) {
 	for _, name := range names {
 		i := slices.IndexFunc(all, func(n *lab.Node) bool { return n.Name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("node %.80q not found: the lab has n1 to n%d", name, len(all))
+			return nil, fmt.Errorf("node %.80q not found: the lab has n1 to n%d; for a random node, use any", name, len(all))
 		}
 		out = append(out, all[i])
 	}

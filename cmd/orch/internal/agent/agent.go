@@ -21,6 +21,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/certs"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/addresses/lan"
@@ -42,14 +43,15 @@ type Config struct {
 	GossipPort int
 	PeerPort   int
 	Profile    presence.Profile
-	Drivers    []string      // names of the task drivers, from the package's Drivers
-	Allow      []string      // what jobs may ask of this node, from api.Allowances
-	PublishOn  netip.Addr    // where containers publish ports; invalid is on all addresses
-	NoDomains  bool          // the node serves no domains
-	Proc       fs.FS         // as in peer.Config
-	LAN        lan.Machine   // likewise
-	Capacity   api.Resources // what tasks may reserve; a zero field means all that the machine has
-	GPUs       *int          // number of GPUs for containers; nil is all that the engine finds
+	Drivers    []string        // names of the task drivers, from the package's Drivers
+	Allow      []string        // what jobs may ask of this node, from api.Allowances
+	PublishOn  netip.Addr      // where containers publish ports; invalid is on all addresses
+	NoDomains  bool            // the node serves no domains
+	Proc       fs.FS           // as in peer.Config
+	LAN        lan.Machine     // likewise
+	Capacity   api.Resources   // what tasks may reserve; a zero field means all that the machine has
+	Weights    bidding.Weights // of the score; nil except in experiments
+	GPUs       *int            // number of GPUs for containers; nil is all that the engine finds
 	Labels     map[string]string
 	KeepImages time.Duration // how long to keep pulled images that no job needs; 0 is for ever
 

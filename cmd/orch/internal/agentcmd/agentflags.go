@@ -23,6 +23,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/peer/addresses/lan"
+	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/trace"
 )
 
 // The default ports for gossip and for all other traffic between nodes. They differ from those of Swarm, Nomad, Consul and
@@ -108,6 +110,12 @@ func (f *agentFlags) parse(cmd *cobra.Command, env *console.Env) error {
 	if env.Getenv("ORCHLAB") == "" { // the nodes of a lab share one machine, and only pretend to have their memory and interfaces
 		f.Proc = os.DirFS("/proc")
 		f.LAN = lan.This{}
+	} else if text := env.Getenv(lab.WeightsVariable); text != "" {
+		weights, err := trace.ParseWeights(text)
+		if err != nil {
+			return exit.Usagef("%s=%q: %v", lab.WeightsVariable, text, err)
+		}
+		f.Weights = weights
 	}
 	f.Version = env.Version
 	f.RollBack = jobops.RollBackForAPI

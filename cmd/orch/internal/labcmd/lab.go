@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -59,6 +61,18 @@ func labDir() (string, error) {
 
 // sendAndPrint sends a request to the lab daemon, and prints the state of the lab's nodes afterwards as a table.
 func sendAndPrint(env *console.Env, cmd *cobra.Command, o daemon.Request) error {
+	if slices.Contains(o.Nodes, anyNode) || slices.Contains(o.Others, anyNode) {
+		listed, err := callDaemon(cmd.Context(), daemon.Request{Do: "list"})
+		if err != nil {
+			return err
+		}
+		chosen, err := chooseNodes(listed.Nodes, o.Nodes, o.Others)
+		if err != nil {
+			return err
+		}
+		env.Report().Notef("Chose %s at random", strings.Join(chosen, ", "))
+	}
+
 	response, err := callDaemon(cmd.Context(), o)
 	if err != nil {
 		return err
@@ -68,6 +82,35 @@ func sendAndPrint(env *console.Env, cmd *cobra.Command, o daemon.Request) error 
 		env.Report().Warnf("%s", response.Warning)
 	}
 	return labPrinter.PrintAll(env.Stdout, output.Options{Format: "table"}, response.Nodes)
+}
+
+// anyNode stands for a random node in the arguments of a fault command.
+const anyNode = "any"
+
+// anyNodeHelp explains anyNode in the help of the fault commands.
+const anyNodeHelp = `NODE is a name such as n3, or "any" for a random node that is up.`
+
+// chooseNodes replaces each anyNode in the lists with a different random node that is up and that the lists do not name. It returns the
+// chosen names.
+func chooseNodes(nodes []daemon.Node, lists ...[]string) (chosen []string, _ error) {
+	named := slices.Concat(lists...)
+	left := slices.DeleteFunc(slices.Clone(nodes), func(n daemon.Node) bool { return n.State != "up" || slices.Contains(named, n.Name) })
+	rand.Shuffle(len(left), func(i, j int) { left[i], left[j] = left[j], left[i] })
+
+	for _, list := range lists {
+		for i, name := range list {
+			if name != anyNode {
+				continue
+			}
+			if len(chosen) == len(left) {
+				return nil, &exit.UsageError{Text: `too few nodes are up to choose one for each "any"`,
+					Hint: "to see the nodes, run: orch lab ls; to start them again, run: orch lab heal"}
+			}
+			list[i] = left[len(chosen)].Name
+			chosen = append(chosen, list[i])
+		}
+	}
+	return chosen, nil
 }
 
 // callDaemon sends a request to this user's lab daemon and returns its response. If no lab is up, it returns a usage error.
@@ -342,7 +385,8 @@ func newLabFaultCommand(env *console.Env, do, short string) *cobra.Command {
 	return &cobra.Command{
 		Use:     do + " NODE...",
 		Short:   short,
-		Example: "  orch lab " + do + " n3\n  orch lab heal      # undoes it",
+		Long:    short + ".\n\n" + anyNodeHelp,
+		Example: "  orch lab " + do + " n3\n  orch lab " + do + " any\n  orch lab heal      # undoes it",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return sendAndPrint(env, cmd, daemon.Request{Do: do, Nodes: args})
@@ -358,7 +402,9 @@ dropped. Other nodes notice only after a timeout. For realistic timeouts, use or
 
 If the lab cannot drop packets, as without Linux and root, the nodes are frozen instead, and a
 warning names what is missing. The kernel still responds for a frozen node, so the failure is
-detected only by the gossip timeout.`
+detected only by the gossip timeout.
+
+` + anyNodeHelp
 	return cmd
 }
 
@@ -367,6 +413,7 @@ func newLabCutCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cut NODE,...[/NODE,...]",
 		Short: "Partition nodes from some or all other nodes",
+		Long:  "Partition nodes from some or all other nodes.\n\n" + anyNodeHelp,
 		Example: `  orch lab cut n1,n2/n3,n4,n5
   orch lab cut n3
   orch lab cut --one-way n1/n2     # drops packets from n1 to n2, but not from n2 to n1`,
@@ -388,6 +435,7 @@ func newLabSlowCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "slow NODE... TIME",
 		Short:   "Add round-trip latency to nodes",
+		Long:    "Add round-trip latency to nodes.\n\n" + anyNodeHelp,
 		Example: "  orch lab slow n2 200ms",
 		Args:    cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -63,8 +63,8 @@ func scenarioReference() string {
 	}
 	list("Steps and their options (* marks the default option: kill: n2 is short for kill: {node: n2})", steps)
 	targets := &output.Table{}
-	for _, s := range experiment.TargetExamples {
-		targets.Add(s)
+	for _, s := range experiment.Selectors {
+		targets.Add(s.Example, s.About)
 	}
 	list("Node selectors", targets)
 	measures := &output.Table{}
@@ -79,8 +79,14 @@ statistics are ` + strings.Join(experiment.Figures, ", ") + `. The median and p9
 mean of its tasks; min and max cover every single fault, start and task.
 
 A setting with several values, such as nodes: [3, 5] or wait: [0s, 5s], is tried with each of
-them. This works for nodes, profile, nat and all options except names, spec and steps. For
-several commands or sets of constraints, write a list of lists.
+them. This works for nodes, profile, nat, weights and all options except names, spec and
+steps. For several commands or sets of constraints, write a list of lists. The results say
+which cases differ beyond the noise, by the test of orch scenario diff.
+
+To try other weights of the score on all nodes, quote each case in the notation of orch
+simulate --weights. Terms that you omit keep their weight:
+
+  weights: [default, "fit=2,balance=0", "siblings=0"]
 
 For nodes of different sizes or with labels, list them in groups. The list repeats if --nodes
 or join needs more nodes:

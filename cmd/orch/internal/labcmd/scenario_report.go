@@ -24,7 +24,8 @@ after upgrading orch, or if the reports were deleted or changed.`,
 			if err != nil {
 				return exit.Usagef("%v", err)
 			}
-			if err := r.WriteReports(args[0]); err != nil {
+			r.Owner = sudoUser(env)
+			if err := writeReports(env, r, args[0]); err != nil {
 				return err
 			}
 			fmt.Fprintf(env.Stdout, "%s\n", output.Clean(args[0]))

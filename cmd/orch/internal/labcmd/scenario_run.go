@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -52,7 +53,8 @@ func newScenarioRunCommand(env *console.Env, version api.Version) *cobra.Command
 		Long: `Run a scenario file or a built-in scenario. Each run starts new nodes on this host and stops
 them afterwards. Ctrl-C stops the experiment and keeps the completed runs.
 
-The raw data is in runs.csv, samples.csv (each fault or start), tasks.csv and events.jsonl.
+The raw data is in runs.csv, samples.csv (each fault or start), tasks.csv and events.jsonl. The
+result's README.md explains the columns. With sudo, the results belong to the user who called it.
 
 The exit code is 6 if an expectation is not met.`,
 		Example: `  orch scenario run one-dies --quick
@@ -151,7 +153,7 @@ func (s *scenarioRun) run(cmd *cobra.Command, args []string) error {
 	if len(r.Runs) == 0 { // the folder has nothing to keep
 		return errors.Join(err, os.RemoveAll(s.dir))
 	}
-	if reports := r.WriteReports(s.dir); reports != nil {
+	if reports := writeReports(s.env, r, s.dir); reports != nil {
 		return errors.Join(err, reports)
 	}
 	return errors.Join(err, s.conclude(r))
@@ -185,7 +187,7 @@ func (s *scenarioRun) prepare(cmd *cobra.Command, arg string) (*results.Result, 
 	if exists(s.dir) {
 		return nil, exit.Usagef("--dir: %s already exists; specify a new directory", s.dir)
 	}
-	r := &results.Result{File: f, About: results.About{
+	r := &results.Result{File: f, Owner: sudoUser(s.env), About: results.About{
 		Name: name, Version: s.version.Version, Commit: s.version.Commit, Machine: live.Machine(), Began: now.Round(0), Seed: s.seed,
 		Nodes: f.Nodes, Planned: f.Repeat * len(f.Cases()), Runs: []results.Run{},
 	}}
@@ -213,6 +215,9 @@ func (s *scenarioRun) tell(r *results.Result, run results.Run) {
 			separator = ", "
 		}
 	}
+	if run.HitNothing() && slices.Contains(r.File.Measure, "repaired") {
+		line += " (nothing to repair)"
+	}
 	if run.Failed != "" {
 		line += " (" + run.Failed + ")"
 	}
@@ -227,6 +232,9 @@ func (s *scenarioRun) conclude(r *results.Result) error {
 	}
 	s.env.Report().Notef("%s", r.Summary())
 	s.env.Report().Notef("%s", r.Conditions())
+	for _, sentence := range r.Contrasts() {
+		s.env.Report().Notef("%s", sentence)
+	}
 	for _, w := range r.Warnings() {
 		s.env.Report().Warnf("%s", w)
 	}
