@@ -18,6 +18,7 @@ func drawAuction(t *rapid.T, slots int) (bidding.Lot, api.Sheet) {
 	l.Call.Job.Pack = rapid.Bool().Draw(t, "pack")
 	l.Call.Job.SpreadOver = rapid.SampledFrom([]string{"", "zone"}).Draw(t, "spread over")
 	l.Call.TaskSize = 200 << 20
+	l.Call.Weights = rapid.SampledFrom([]bidding.Weights{nil, {"fit": 0, "balance": 8}, {"siblings": 0, "zone": 5}}).Draw(t, "weights")
 	l.Call.Siblings, l.Call.Zones = map[api.NodeID]int{}, map[string]int{}
 
 	bidders := map[api.NodeID]bidding.Bidder{}

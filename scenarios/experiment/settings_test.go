@@ -87,3 +87,22 @@ nodes:
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestWeights(t *testing.T) {
+	for text, want := range map[string][]string{
+		`[default, "fit=2, balance=0"]`: {"weights=default: ", "weights=fit=2,balance=0: fit=2,balance=0"},
+		`"siblings=0"`:                  {": siblings=0"},
+		"\n  - fit=1,zone=0":            {": fit=1,zone=0"},
+	} {
+		f, err := experiment.Parse("f", start+"weights: "+text)
+		testkit.Must(t, err)
+
+		var got []string
+		for _, c := range f.Cases() {
+			got = append(got, c.Name+": "+c.Weights)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package experiment_test
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -67,6 +68,20 @@ func TestTargetExamples(t *testing.T) {
 	for _, s := range experiment.Selectors {
 		if _, err := experiment.ParseTarget(s.Example); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+func TestShare(t *testing.T) {
+	for _, tt := range []struct {
+		share    string
+		up, want int
+	}{{"30%", 10, 3}, {"30%", 9, 2}, {"30%", 3, 1}, {"50%", 5, 2}, {"100%", 4, 4}, {"0%", 4, 0}, {"29%", 100, 29}} {
+		view := experiment.View{Up: slices.Repeat([]string{"n1"}, tt.up), Down: []string{"n2", "n3", "n4"}}
+		target, err := experiment.ParseTarget(tt.share)
+		testkit.Must(t, err)
+		if got, err := target.Pick(view, nil, seeded()); len(got) != tt.want || err != nil {
+			t.Errorf("%s of %d: got %d nodes (%v), want %d", tt.share, tt.up, len(got), err, tt.want)
 		}
 	}
 }

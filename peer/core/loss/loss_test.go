@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	_ "github.com/exitae337/orchestergo/api/testkit" // gives property tests their seed
+	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
@@ -194,5 +195,20 @@ func TestReasonNamesDelayAndMissingNetwork(t *testing.T) {
 		if got := loss.Of(w, "n0", nil).Tasks[0].Reason; got != tt.want {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}
+	}
+}
+
+// Without the weight of siblings, a.0 joins a.1 on the emptier node, and leaves the last CPU of n2 to b.0.
+func TestLossUsesTheWeights(t *testing.T) {
+	w := worldOf(t, 3,
+		job{name: "a", cores: 1, priority: 1, on: []int{0, 1}},
+		job{name: "b", cores: 1, on: []int{0}, change: func(j *api.Job) { j.Constraints = []string{"node.hostname!=n1"} }},
+		job{name: "c", cores: 1, on: []int{2, 2, 2}})
+	before := loss.Of(w, "n0", nil).Tasks[1]
+	w.Weights = bidding.Weights{"siblings": 0}
+	after := loss.Of(w, "n0", nil).Tasks[1]
+
+	if before.Lacks != api.LackRoom || after.Lacks != "" {
+		t.Errorf("got %+v, and with the weights %+v, want that only the first lacks capacity", before, after)
 	}
 }

@@ -192,3 +192,38 @@ func TestRecordOfAMoveOverridesTheOwnPlan(t *testing.T) {
 	c.Index.Apply(nodetest.Encode(t, (*record.Assignment).Record, c.moveFor("y")), c.Now)
 	wantRoomFor("y")
 }
+
+func TestMovesUseTheWeights(t *testing.T) {
+	stacked := func(c cluster) { c.run("web", nil, 0, 0) }
+	twoJobs := func(c cluster) {
+		for _, name := range []string{"a", "b"} {
+			c.run(name, func(j *api.Job) { j.Resources = api.Resources{CPUs: 1000, Memory: 1 << 30} }, 0)
+		}
+	}
+	allZero := bidding.Weights{}
+	for _, term := range bidding.DefaultTerms() {
+		allZero[term.Name] = 0
+	}
+
+	for name, tt := range map[string]struct {
+		set                func(cluster)
+		weights            bidding.Weights
+		planned, automatic int
+	}{
+		"replicas are taken apart":   {stacked, nil, 1, 1},
+		"unless siblings is 0":       {stacked, bidding.Weights{"siblings": 0}, 0, 0},
+		"a high weight of fit moves": {twoJobs, bidding.Weights{"fit": 20}, 1, 0},
+		"no weight of fit does not":  {twoJobs, bidding.Weights{"fit": 0}, 0, 0},
+		"all scores are 0":           {twoJobs, allZero, 0, 0},
+	} {
+		c := newCluster(t, 2)
+		c.Memory = map[record.SlotKey]*world.SlotMemory{}
+		c.Weights = tt.weights
+		tt.set(c)
+
+		planned, _ := c.plan(0)
+		if automatic := c.runMovers(nil); len(planned) != tt.planned || len(automatic) != tt.automatic {
+			t.Errorf("%s: got the plan %q and the automatic moves %q, want %d and %d", name, planned, automatic, tt.planned, tt.automatic)
+		}
+	}
+}

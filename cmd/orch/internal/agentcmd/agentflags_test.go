@@ -2,6 +2,7 @@ package agentcmd
 
 import (
 	"errors"
+	"io"
 	"strings"
 	"testing"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // A stray comma in /etc/orch/env must not keep a machine out of its cluster.
@@ -56,4 +58,17 @@ func envWith(variables map[string]string) *console.Env {
 		environ = append(environ, key+"="+value)
 	}
 	return console.NewEnv(environ)
+}
+
+func TestOnlyLabNodesTakeWeights(t *testing.T) {
+	for inLab, want := range map[string]float64{"": 0, "1": 7} {
+		env := envWith(map[string]string{"ORCHLAB": inLab, lab.WeightsVariable: "fit=7"})
+		env.Stderr = io.Discard
+		cmd, f := &cobra.Command{}, &agentFlags{}
+		f.register(cmd.Flags(), env)
+		testkit.Must(t, f.parse(cmd, env))
+		if got := f.Weights["fit"]; got != want {
+			t.Errorf("ORCHLAB=%s: got the weight %v, want %v", inLab, got, want)
+		}
+	}
 }

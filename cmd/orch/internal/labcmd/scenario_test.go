@@ -1,6 +1,7 @@
 package labcmd_test
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -62,5 +63,19 @@ func TestDiffOfSingleUnlikeRuns(t *testing.T) {
 	}
 	if got.Code != 0 || strings.Contains(got.Text(), "no difference") {
 		t.Errorf("got %s\nwant exit code 0, and no claim that nothing differs", got.Text())
+	}
+}
+
+func TestCommandsOpenAResultOfAnEarlierRelease(t *testing.T) {
+	dir := t.TempDir()
+	testkit.Must(t, os.CopyFS(dir, os.DirFS("../../../../scenarios/experiment/results/testdata/0.6.0")))
+	before := testkit.Read(t, filepath.Join(dir, "runs.csv"))
+
+	clitest.Orch(&clitest.Fake{}, "scenario", "report", dir).Want(t, 0)
+	if got := testkit.Read(t, filepath.Join(dir, "runs.csv")); got != before {
+		t.Errorf("got\n%s\nwant the same values as before:\n%s", got, before)
+	}
+	if got := clitest.Orch(&clitest.Fake{}, "scenario", "diff", dir, dir); got.Code != 0 || !strings.Contains(got.Out, "repaired") {
+		t.Errorf("got %s\nwant a comparison of the repair times", got.Text())
 	}
 }
