@@ -172,13 +172,8 @@ func (t Target) Pick(v View, taken []string, r *rand.Rand) ([]string, error) {
 		}
 	case "most", "fewest":
 		return t.extreme(v)
-	case "share":
-		atLeast := min(1, t.count)
-		up = draw(up, max(atLeast, len(up)*t.count/100), r)
-	case "half":
-		up = draw(up, len(up)/2, r)
-	case "all but":
-		up = draw(up, len(up)-t.count, r)
+	case "share", "half", "all but":
+		up = draw(up, t.portionOf(len(up)), r)
 	case "any":
 		if t.count > len(up) {
 			return nil, fmt.Errorf("%q requires %d nodes, but only %d are up", t.Text, t.count, len(up))
@@ -189,6 +184,18 @@ func (t Target) Pick(v View, taken []string, r *rand.Rand) ([]string, error) {
 		return nil, fmt.Errorf("%q matches no node: %d are up, %d are down", t.Text, len(v.Up), len(v.Down))
 	}
 	return up, nil
+}
+
+// portionOf returns how many nodes t draws, if that depends on how many are up.
+func (t Target) portionOf(up int) int {
+	switch t.role {
+	case "half":
+		return up / 2
+	case "all but":
+		return up - t.count
+	}
+	atLeast := min(1, t.count) // only 0% is a control
+	return max(atLeast, up*t.count/100)
 }
 
 // extreme returns the node with most or fewest tasks of a job.

@@ -200,6 +200,11 @@ func TestMovesUseTheWeights(t *testing.T) {
 			c.run(name, func(j *api.Job) { j.Resources = api.Resources{CPUs: 1000, Memory: 1 << 30} }, 0)
 		}
 	}
+	oneRack := func(c cluster) {
+		c.Nodes["n0"].Record.Labels["rack"] = "a"
+		c.Nodes["n1"].Record.Labels["rack"] = "b"
+		c.run("web", func(j *api.Job) { j.SpreadOver = "rack" }, 0, 0)
+	}
 	allZero := bidding.Weights{}
 	for _, term := range bidding.DefaultTerms() {
 		allZero[term.Name] = 0
@@ -214,7 +219,7 @@ func TestMovesUseTheWeights(t *testing.T) {
 		"unless siblings is 0":       {stacked, bidding.Weights{"siblings": 0}, 0, 0},
 		"a high weight of fit moves": {twoJobs, bidding.Weights{"fit": 20}, 1, 0},
 		"no weight of fit does not":  {twoJobs, bidding.Weights{"fit": 0}, 0, 0},
-		"all scores are 0":           {twoJobs, allZero, 0, 0},
+		"a score of 0 is no refusal": {oneRack, allZero, 1, 0},
 	} {
 		c := newCluster(t, 2)
 		c.Memory = map[record.SlotKey]*world.SlotMemory{}

@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"encoding/csv"
 	"io"
 	"math"
@@ -63,8 +64,13 @@ func (r *Result) WriteCSV(w io.Writer) error {
 func (r *Result) writeSamples(w io.Writer) error {
 	rows := [][]string{{"run", "case", "measure", "subject", "at", "value", "note"}}
 	for _, run := range r.Runs {
+		hitNoTask := run.HitNothing()
 		for _, measure := range r.File.Measured() {
 			for _, s := range run.samplesOf(measure) {
+				isLoss := measure == "incomplete" || measure == "task-seconds lost"
+				if hitNoTask && isLoss && s.Value == 0 {
+					s.Note = cmp.Or(s.Note, "the run's faults "+hitNothing)
+				}
 				rows = append(rows, []string{strconv.Itoa(run.Number), run.Case, measure, s.Subject, cell(s.At), cell(s.Value), s.Note})
 			}
 		}

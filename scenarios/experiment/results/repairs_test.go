@@ -55,6 +55,14 @@ func TestFaultsThatHitNothing(t *testing.T) {
 	}
 }
 
+func TestLossOfAFaultThatHitNothing(t *testing.T) {
+	_, dir := resultOf(t, "measure: [task-seconds lost]", runsOf("", 0, 2)...)
+	wantFile(t, dir, "samples.csv", `run,case,measure,subject,at,value,note
+1,,task-seconds lost,,0,0,the run's faults hit no task that needed a repair
+2,,task-seconds lost,,0,2,
+`)
+}
+
 func TestHeadlineAndWarning(t *testing.T) {
 	global := repairedIn("", 2)
 	global.Events[1].JobType = api.GlobalJob
