@@ -29,6 +29,7 @@ const (
 // Those of orch hold for all commands.
 var flagHints = map[string]map[string]string{
 	"orch":                {"H": hintAPI, "host": hintAPI},
+	"orch apply":          jobcmd.ApplyFlagHints,
 	"orch deploy":         deploycmd.ComposeFlagHints,
 	"orch events":         {"format": "use -o ndjson to print each event as a line of JSON"},
 	"orch exec":           {"detach-keys": hintDetachKeys},
@@ -41,7 +42,7 @@ var flagHints = map[string]map[string]string{
 	"orch run":            jobcmd.DockerFlagHints,
 	"orch stats":          {"a": hintStats, "all": hintStats},
 	"orch stop":           {"s": hintSignal, "signal": hintSignal},
-	"orch update":         jobcmd.DockerFlagHints,
+	"orch update":         jobcmd.UpdateFlagHints(),
 	"orch version":        {"f": "use --format TEMPLATE"},
 	"orch volume inspect": {"f": "use --format TEMPLATE"},
 	"orch volume rm":      {"f": hintNeedless, "force": hintNeedless},

@@ -67,6 +67,7 @@ func newRoot(env *console.Env) *cobra.Command {
 		hostcmd.NewInstallCommand(env, env.Version),
 		deploycmd.NewCommand(env),
 		jobcmd.NewRunCommand(env),
+		jobcmd.NewApplyCommand(env),
 		jobcmd.NewPsCommand(env),
 		jobcmd.NewLogsCommand(env),
 		jobcmd.NewExecCommand(env),

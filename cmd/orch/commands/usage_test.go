@@ -131,7 +131,7 @@ func TestBadCommandLines(t *testing.T) {
 		{"run -f " + clitest.Save(t, `{"name":"web"`), "unexpected end of JSON input"},
 		{"run -f " + clitest.Save(t, ""), "the file is empty"},
 		{"run -f " + clitest.Save(t, `{"image":"a"}{"image":"b"}`), "line 1, column 14: invalid character '{' after top-level value"},
-		{"run -f " + clitest.Save(t, `[{"image":"a"},{"image":"b"}]`), "must be an object, not a list"},
+		{"run -f " + clitest.Save(t, `[{"image":"a"},{"image":"b"}]`), "run: orch apply -f "},
 		{"run -f " + clitest.Save(t, `{"image":"a","replicas":1,"replicas":5}`), "replicas: is given twice"},
 		{"run -f " + clitest.Save(t, `{"image":"a","replicas":1,"Replicas":5}`), "Replicas: is not a known field; did you mean replicas?"},
 		{"run -f " + clitest.Save(t, `{"image":"a","stop_timeout":true}`), "stop_timeout"},

@@ -65,7 +65,7 @@ func (p *Project) explain(err error, names []string, env types.Mapping) error {
 	}
 	for _, f := range p.allDocuments(names) {
 		if f.isJob() {
-			return fmt.Errorf("%s is a job file, not a Compose file. To run it: orch run -f FILE", f.name)
+			return fmt.Errorf("%s is a job file, not a Compose file. To apply it: orch apply -f FILE", f.name)
 		}
 	}
 

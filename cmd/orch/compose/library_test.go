@@ -18,8 +18,8 @@ func TestMalformedFiles(t *testing.T) {
 		webWith("labels: &a {<<: *a}"):           "compose.yaml:4: the value contains itself",
 		"&a {<<: *a}":                            "compose.yaml:1: the value contains itself",
 		"!reset {}":                              "cannot read the Compose files",
-		"name: web\nimage: nginx\nvolumes: []\n": "orch run -f",
-		`[{"name": "web", "driver": "process"}]`: "orch run -f",
+		"name: web\nimage: nginx\nvolumes: []\n": "orch apply -f",
+		`[{"name": "web", "driver": "process"}]`: "orch apply -f",
 		"image: {image: nginx}":                  "services belong under services:",
 	} {
 		_, err := load(t, write(t, "compose.yaml", content), compose.Source{})

@@ -31,11 +31,11 @@ func (p *Project) isService(path []string) bool {
 // isJob reports whether f has the fields of a job instead of services. orch inspect prints a job in a list.
 func (f file) isJob() bool {
 	root := f.root
-	if root.Kind == yaml.SequenceNode && len(root.Content) == 1 {
+	if root.Kind == yaml.SequenceNode && len(root.Content) > 0 {
 		root = root.Content[0]
 	}
 	_, services := child(root, "services")
-	return services == nil && slices.ContainsFunc([]string{"image", "driver", "domains"}, func(key string) bool {
+	return services == nil && slices.ContainsFunc([]string{"image", "driver", "domains", "command"}, func(key string) bool {
 		_, value := child(root, key)
 		return value != nil && value.Kind != yaml.MappingNode
 	})

@@ -1,6 +1,7 @@
 package jobcmd
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -51,6 +52,20 @@ var DockerFlagHints = map[string]string{
 	"constraint-add":    allConstraints, "constraint-rm": allConstraints,
 	"placement-pref-add":    "--spread-over LABEL spreads the tasks over the values of a node label",
 	"replicas-max-per-node": "use --max-per-node N to limit the number of tasks per node",
+}
+
+// UpdateFlagHints is [DockerFlagHints] with the flags of orch run that orch update lacks.
+func UpdateFlagHints() map[string]string {
+	const useApply = "to update a job from a file, run: orch apply -f FILE"
+	hints := map[string]string{"f": useApply, "file": useApply}
+	maps.Copy(hints, DockerFlagHints)
+	return hints
+}
+
+// ApplyFlagHints maps flags that users expect of orch apply to a hint about what to use instead.
+var ApplyFlagHints = map[string]string{
+	"q": quietAlready, "quiet": quietAlready,
+	"prune": "orch apply never removes jobs; to remove one, run: orch rm JOB",
 }
 
 // helpOfRun prints the help of orch run. It warns if a name and an image follow, since -h is the host name for docker run.

@@ -29,12 +29,12 @@ type runCommand struct {
 // NewRunCommand returns the command orch run.
 func NewRunCommand(env *console.Env) *cobra.Command {
 	r := &runCommand{
-		env: env, spec: jobspec.Flags{LookupEnv: env.LookupEnv, Stdin: env.Stdin},
+		env: env, spec: jobspec.Flags{LookupEnv: env.LookupEnv, Stdin: env.Stdin, ShellWord: cli.ShellWord},
 		timeout: jobspec.Seconds(jobops.DefaultRunTimeout), stable: jobspec.Seconds(jobops.DefaultStable),
 	}
 	cmd := &cobra.Command{
 		Use:        "run [flags] IMAGE [CMD...]",
-		SuggestFor: []string{"create", "submit", "apply"},
+		SuggestFor: []string{"create", "submit"},
 		Short:      "Create a job and wait until it runs",
 		Long: `Flags go before IMAGE. Ctrl-C stops waiting but does not stop the job. With -i, -t or --rm, the
 program runs in the foreground instead, and the job is removed afterwards.
@@ -87,7 +87,7 @@ In a Compose project directory, --like also accepts a job from the file, or a se
 	f.BoolVarP(&r.request.TTY, "tty", "t", false, "allocate a terminal\nit is attached to yours unless -d is given")
 	f.BoolVar(&r.request.Remove, "rm", false, "run in the foreground, then remove the job")
 	f.StringVar(&r.like, "like", "", "run a one-off command configured like `JOB`")
-	f.StringVar(&r.request.IfMatch, "if-match", "", "replace the job if its `ETAG` matches\n* matches any")
+	f.StringVar(&r.request.IfMatch, "if-match", "", "replace the job if its `ETAG` matches; * matches any")
 	r.format.Register(cmd, "name")
 	completeLike(env, cmd)
 	return cmd
@@ -115,6 +115,12 @@ func (r *runCommand) run(cmd *cobra.Command, args []string) error {
 	run.TTYChosen = cmd.Flags().Changed("tty")
 
 	if r.like != "" {
+		for _, name := range []string{"file", "type", "driver"} {
+			if cmd.Flags().Changed(name) {
+				r.env.Report().Warnf("--%s is ignored with --like", name)
+			}
+		}
+
 		like, err := run.FindLike(cmd.Context(), cli.JobOfService(r.env, cmd, r.like))
 		if err != nil {
 			return err

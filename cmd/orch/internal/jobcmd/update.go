@@ -51,7 +51,7 @@ func NewUpdateCommand(env *console.Env) *cobra.Command {
 		Short: "Change a job and wait until its tasks are replaced",
 		Long: `Settings that you do not specify are unchanged. -e and -l add to the job's variables and
 labels. Other repeatable flags, such as -p, -v, --tmpfs and --constraint, replace all
-existing values. Arguments after -- are the new command.
+existing values. Arguments after -- are the new command. To update a job from a file, use orch apply.
 
 By default, tasks are replaced one at a time, and a failure rolls the job back. Most changes make a batch job start over.
 
@@ -121,6 +121,12 @@ code is 4.`,
 			return exit.Usagef("no changes specified")
 		}
 		env.Report().WarnAll(u.spec.Warnings())
+		if u.pause && u.resume {
+			env.Report().Warnf("--resume is ignored with --pause")
+		}
+		if u.imageEntry && u.changed("entrypoint") {
+			env.Report().Warnf("--entrypoint-rm is ignored with --entrypoint")
+		}
 		schedule, _ := f.GetString("schedule") // "" unless it is given
 		given := jobview.Write{By: jobview.ByUpdate, Jobs: []api.Job{{Schedule: schedule}}, Report: env.Report()}
 		given.Check(cmd.Context(), nil, jobview.Specified)
@@ -194,7 +200,7 @@ func (u *updateCommand) put(ctx context.Context, c console.Client, name string) 
 		return api.Written{}, err
 	}
 	u.env.Report().WarnAll(u.spec.BatchWarnings(job))
-	warnOfStartingOver(u.env, old, job)
+	jobops.WarnOfStartingOver(u.env.Report(), old, job)
 
 	w, err := u.replace(ctx, c, old, job)
 	var stale *api.Error
@@ -224,13 +230,6 @@ func (u *updateCommand) put(ctx context.Context, c console.Client, name string) 
 		u.env.Report().Warnf("%s", w.Refused)
 	}
 	return w, nil
-}
-
-// warnOfStartingOver says so if replacing old by job repeats tasks of a batch job that have begun.
-func warnOfStartingOver(env *console.Env, old, job api.Job) {
-	if detail := warnings.StartsOver(old, job); detail != "" {
-		env.Report().Warnf("%s. Only --priority, --max-attempts and --apart can be changed without a restart", detail)
-	}
 }
 
 // replace writes job in place of old.

@@ -36,6 +36,7 @@ type Verb string
 // The kinds of changes. All but an update have a method of [Changer].
 const (
 	VerbUpdate   Verb = "update"
+	verbApply    Verb = "apply"
 	verbPromote  Verb = "promote"
 	verbRemove   Verb = "remove"
 	verbRestart  Verb = "restart"
@@ -44,9 +45,13 @@ const (
 	verbStop     Verb = "stop"
 )
 
+// updates reports whether a change of this kind writes a specification from the user.
+func (v Verb) updates() bool { return v == VerbUpdate || v == verbApply }
+
 // checkedAs maps each kind of change to its name in the checklist.
 var checkedAs = map[Verb]jobview.Command{
 	VerbUpdate:   jobview.ByUpdate,
+	verbApply:    jobview.ByUpdate, // or ByRun, for a new job
 	verbPromote:  jobview.ByPromote,
 	verbRemove:   jobview.ByRemove,
 	verbRestart:  jobview.ByRestart,
@@ -65,6 +70,8 @@ type Change struct {
 
 	// prepare runs before the first write, unless it is nil.
 	prepare func(ctx context.Context, c console.Client) error
+	// isUpToDate reports whether a job needs no write. It may be nil.
+	isUpToDate func(name string) bool
 	// warn runs before the write to each job, unless it is nil.
 	warn func(ctx context.Context, c console.Client, name string, old api.Job)
 	// inPlace may begin to restart the job's tasks in their containers, which takes the place of Write and Wait. It may be nil.
@@ -77,6 +84,7 @@ type pendingChange struct {
 	before  progress.Status
 	job     *progress.Job
 	restart *progress.RollingRestart // nil unless the tasks restart in place; then nothing was written
+	skipped bool                     // the job was up to date, so nothing was written
 }
 
 func (ch Changer) report() output.Reporter { return ch.Session.Env.Report() }
@@ -116,6 +124,15 @@ func (ch Changer) Apply(ctx context.Context, change Change, names []string) erro
 func (ch Changer) begin(ctx context.Context, c console.Client, change Change, name string) (w pendingChange, err error) {
 	w.job = &progress.Job{Waiter: console.NewWaiter(ch.Session.Env, c, ch.Timeout.Limit), Name: name, Removal: change.Verb == verbRemove}
 	w.before, err = progress.StatusOf(ctx, c, name)
+	if change.isUpToDate != nil && change.isUpToDate(name) {
+		w.Job, w.skipped = w.before.Job, true
+		w.job.Before = w.Job.Generation
+		w.job.Timeout = ch.Timeout.ForRollout(w.Job)
+		return w, err
+	}
+	if change.Verb == verbApply && api.CodeOf(err) == api.JobNotFound { // the write creates it
+		err = nil
+	}
 	if err != nil {
 		return w, err
 	}
@@ -175,7 +192,7 @@ func (ch Changer) finish(ctx context.Context, c console.Client, change Change, w
 	}
 
 	ch.check(ctx, c, change, w, jobview.Succeeded)
-	ch.showCanaries(ctx, c, change, w.Job)
+	ch.showCanaries(ctx, c, change, w)
 	return jobview.ChangedJob(ctx, c, w.Job, ch.Results.Options.Format)
 }
 
@@ -183,6 +200,9 @@ func (ch Changer) finish(ctx context.Context, c console.Client, change Change, w
 func (ch Changer) check(ctx context.Context, c console.Client, change Change, w pendingChange, at jobview.Stage) {
 	write := jobview.Write{
 		By: checkedAs[change.Verb], Jobs: []api.Job{w.Job}, Before: []api.Job{w.before.Job}, Detached: ch.Detach, Report: ch.report(),
+	}
+	if isNew := w.before.Job.Name == ""; isNew {
+		write.By = jobview.ByRun
 	}
 	write.Check(ctx, c, at)
 }
@@ -192,7 +212,7 @@ func (ch Changer) await(ctx context.Context, change Change, w pendingChange) err
 	switch {
 	case w.restart != nil:
 		return w.restart.Finish(ctx, ch.Detach)
-	case w.Job.Schedule != "" && (change.Verb == VerbUpdate || change.Verb == verbRollBack): // only the next run is affected
+	case w.Job.Schedule != "" && (change.Verb.updates() || change.Verb == verbRollBack): // only the next run is affected
 		jobview.PrintNextRun(ch.Session.Env, w.Job)
 	case !ch.Detach:
 		return change.Wait(ctx, w.job, w.before)
@@ -201,11 +221,12 @@ func (ch Changer) await(ctx context.Context, change Change, w pendingChange) err
 }
 
 // showCanaries says how to go on if the changed job has canaries. After an update it first watches their requests.
-func (ch Changer) showCanaries(ctx context.Context, c console.Client, change Change, job api.Job) {
+func (ch Changer) showCanaries(ctx context.Context, c console.Client, change Change, w pendingChange) {
+	job := w.Job
 	if job.Update.Canary == 0 {
 		return
 	}
-	if change.Verb == VerbUpdate && !ch.Detach {
+	if change.Verb.updates() && !ch.Detach && !w.skipped {
 		jobview.WatchCanaries(ctx, ch.report(), c, job)
 	}
 	ch.report().Notef("%s is paused at the canary. See: orch stats %[1]s · To continue: orch promote %[1]s · To undo: orch rollback %[1]s",

@@ -76,7 +76,7 @@ func printPlan(env *console.Env, results output.Destination, planned api.Job) er
 }
 
 // noteKeptCopies says that job keeps its number of copies, although what replaces it has only so many.
-func noteKeptCopies(env *console.Env, job api.Job, fewer int) {
-	env.Report().Notef("Job %s keeps its current number of volume copies (%d). To delete copies and their snapshots: orch update %[1]s --copies %[3]d",
+func noteKeptCopies(report output.Reporter, job api.Job, fewer int) {
+	report.Notef("Job %s keeps its current number of volume copies (%d). To delete copies and their snapshots: orch update %[1]s --copies %[3]d",
 		job.Name, job.Copies, fewer)
 }

@@ -91,7 +91,7 @@ func (ch Changer) writeEarlier(ctx context.Context, c console.Client, name, whic
 		return c.Put(ctx, now, api.WriteOptions{IfMatch: now.ETag, KeepDigest: true}) // changes nothing, and counts the disks
 	}
 	if err == nil && kept {
-		noteKeptCopies(ch.Session.Env, now, old.Copies)
+		noteKeptCopies(ch.report(), now, old.Copies)
 	}
 	return w, err
 }

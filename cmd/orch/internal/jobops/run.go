@@ -147,7 +147,7 @@ func (r *Run) checkData(ctx context.Context, c console.Client, job *api.Job) (er
 	}
 
 	if !w.NamesCopies && jobspec.KeepCopies(job, w.Old) {
-		noteKeptCopies(r.Session.Env, w.Old, 0)
+		noteKeptCopies(r.report(), w.Old, 0)
 	}
 
 	w.Job = *job
@@ -205,6 +205,10 @@ func (r *Run) warnOfSecondWriters(w api.Written) {
 }
 
 func (r *Run) nameTaken(err error, job api.Job) error {
+	if hint := r.Spec.ApplyHint(job); hint != "" {
+		return jobview.NameTaken(err, r.Session.Env.Now(), "choose another --name; or "+hint)
+	}
+
 	image := ""
 	if job.Image != "" {
 		image = " --image " + job.Image

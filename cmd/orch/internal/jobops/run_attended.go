@@ -25,6 +25,10 @@ func (r *Run) attend(ctx context.Context, job api.Job) error {
 		return exit.Usagef("--max-attempts cannot be used for a command that is attached to your terminal, which runs once")
 	}
 
+	if r.Like == nil && job.Replicas > 1 {
+		r.report().Warnf("ignoring the number of replicas (%d): a command that is attached to your terminal runs as one task", job.Replicas)
+	}
+
 	runOnce(&job)
 	job.Attended = true
 	if r.Like != nil && !r.TTYChosen { // as with docker compose run

@@ -8,44 +8,67 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/jobfile"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/api/yamltext"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
 )
 
-// readFile applies -f: it decodes the JSON or YAML file of that name into job. The name - is the standard input, and "" is no file.
-func (f *Flags) readFile(job *api.Job, name string) error {
+// readFile applies -f: it decodes the last of the named JSON or YAML files into job. The name - is the standard input, and "" is no file.
+func (f *Flags) readFile(job *api.Job, names []string) error {
+	name := names[len(names)-1]
+	for _, other := range filled(names) {
+		if other != name {
+			f.warn("-f "+other, "ignored, because orch run reads only the last file. For several files, use: orch apply -f FILE -f FILE")
+		}
+	}
 	if name == "" {
 		return nil
 	}
-	read := text.ReadFile
-	if name == "-" {
-		name = "standard input"
-		read = func(string) (string, error) { return text.Read(f.Stdin) }
-	}
-	saved, err := read(name)
-	var file jobfile.File
-	if err == nil {
-		file, err = jobfile.Parse(unwrap(saved))
-	}
-	if err == nil {
-		err = file.Locate(rest.DecodeJob(file.JSON, job))
-	}
+
+	documents, err := readDocuments(name, f.Stdin)
 	if err != nil {
-		return exit.Usagef("%s: %s", name, err)
+		return err
 	}
-	f.file, f.fileName = file, name
+	word := f.ShellWord(name)
+	if len(documents) > 1 {
+		return &exit.UsageError{
+			Text: fmt.Sprintf("the file has %d jobs, but orch run creates only one", len(documents)),
+			Hint: "to create or update all of them, run: orch apply -f " + word,
+		}
+	}
+
+	f.file, f.fileWord = documents[0], word
+	if err := f.file.decode(job); err != nil {
+		return err
+	}
+	f.warnings = append(f.warnings, f.file.warnings()...)
+	if err := f.file.checkHidden(*job); err != nil {
+		f.warnings = append(f.warnings, err.Error())
+	}
 	return nil
+}
+
+// ApplyHint returns how to update an existing job to the one that [Flags.Job] has made from a file, or "" if there is no file.
+func (f *Flags) ApplyHint(job api.Job) string {
+	saved, err := f.file.namedJob()
+	switch {
+	case f.fileWord == "":
+		return ""
+	case err != nil || len(saved.Differs(job)) > 0: // orch apply would drop the flags
+		return "to update the existing job, move the settings from the command line to the file, and run: orch apply -f " + f.fileWord
+	}
+	return "to update the existing job, run: orch apply -f " + f.fileWord
 }
 
 // Validate validates job, and appends the lines of the invalid fields that come from a YAML file. It wraps the error of
 // [api.Job.Validate], which -o json prints unchanged.
-func (f *Flags) Validate(job api.Job) error {
+func (f *Flags) Validate(job api.Job) error { return f.file.validate(job) }
+
+// validate is [Flags.Validate] for a job that was made from d, which may be the zero value.
+func (d document) validate(job api.Job) error {
 	err := job.Validate()
 	saved := api.NewJob()
-	if err == nil || rest.DecodeJob(f.file.JSON, &saved) != nil { // decoding fails if there is no file
+	if err == nil || rest.DecodeJob(d.JSON, &saved) != nil { // decoding fails if there is no file
 		return err
 	}
 	if _, failed := json.Marshal(job); failed != nil { // a flag has set NaN, which Differs cannot compare
@@ -58,7 +81,7 @@ func (f *Flags) Validate(job api.Job) error {
 	for _, field := range invalidFields(err) {
 		path := strings.TrimPrefix(field.Pointer, "#/")
 		name, _, _ := strings.Cut(path, "/")
-		at, hasLine := errors.AsType[*yamltext.Error](f.file.Locate(&api.Error{Fields: []api.FieldError{field}}))
+		at, hasLine := errors.AsType[*yamltext.Error](d.Locate(&api.Error{Fields: []api.FieldError{field}}))
 		if hasLine && slices.Contains(inFile, field) && !slices.Contains(overridden, name) {
 			lines = append(lines, fmt.Sprintf("line %d for %s", at.Line, path))
 		}
@@ -67,7 +90,7 @@ func (f *Flags) Validate(job api.Job) error {
 	if len(lines) == 0 {
 		return err
 	}
-	return fmt.Errorf("%w (see %s: %s)", err, f.fileName, strings.Join(slices.Compact(lines), ", "))
+	return fmt.Errorf("%w (see %s: %s)", err, d.source, strings.Join(slices.Compact(lines), ", "))
 }
 
 func invalidFields(err error) []api.FieldError {
@@ -75,16 +98,6 @@ func invalidFields(err error) []api.FieldError {
 		return invalid.Fields
 	}
 	return nil
-}
-
-// unwrap returns the job in a list of one, which is what orch inspect prints. It leaves
-// other texts as they are.
-func unwrap(saved string) []byte {
-	var list []json.RawMessage
-	if err := json.Unmarshal([]byte(saved), &list); err != nil || len(list) != 1 {
-		return []byte(saved)
-	}
-	return list[0]
 }
 
 // setLabels adds the labels of -l to job.

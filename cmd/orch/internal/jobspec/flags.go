@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/jobfile"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
@@ -21,14 +20,15 @@ import (
 type Flags struct {
 	LookupEnv func(key string) (value string, ok bool)
 	Stdin     io.Reader              // for the file "-"
+	ShellWord func(string) string    // quotes the name of a file in hints
 	Given     func(name string) bool // reports whether the user has given the flag with that long name
 
 	defined   []Definition
 	values    map[string]any    // a pointer to the value of each flag, by its long name
 	fromFiles map[string]string // the variables of --env-file, once the files are read
 	warnings  []string          // what Warnings returns
-	file      jobfile.File      // the file of -f, once it is read
-	fileName  string            // its name in messages
+	file      document          // the job of -f, once it is read
+	fileWord  string            // the name of its file, quoted for a shell; "" if there is none
 }
 
 // A Definition describes a flag to the parser of a command line.
@@ -90,10 +90,13 @@ func (f *Flags) onlyRoutes(job api.Job) bool {
 // checkProgram returns a usage error if job lacks its image or command, if --name is empty, or if words, the arguments after
 // the flags, begin with a flag.
 func (f *Flags) checkProgram(job api.Job, words []string) error {
+	lacksImage := job.Driver == "docker" && job.Image == "" && !f.onlyRoutes(job)
 	switch {
-	case job.Driver == "docker" && job.Image == "" && !f.onlyRoutes(job):
+	case lacksImage && f.fileWord != "":
+		return f.file.missingImage(job)
+	case lacksImage:
 		return exit.Usagef("missing image; usage: orch run [flags] IMAGE [CMD...]")
-	case job.Driver == "process" && len(job.Command) == 0:
+	case job.Driver == "process" && len(job.Command) == 0 && f.fileWord == "": // validation reports it for a file
 		return exit.Usagef("missing command; usage: orch run --driver process [flags] -- CMD...")
 	case f.Given("name") && job.Name == "":
 		return exit.Usagef("--name is empty")

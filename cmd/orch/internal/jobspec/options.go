@@ -8,7 +8,9 @@ import (
 
 // runOptions has the flags that only a new job can have. [Flags.Job] applies them in this order.
 var runOptions = []option{
-	parsedFlag("file,f", "", "read the job from a JSON or YAML `FILE`\nuse - for stdin; other flags override the file", (*Flags).readFile),
+	parsedFlag("file,f", none,
+		"read the job from a JSON or YAML `FILE`\nuse - for stdin; other flags override the file; to update a job from a file, use orch apply",
+		(*Flags).readFile),
 	flag("name", "", "`NAME` of the job\ndefaults to the image or command, and 4 random letters",
 		func(j *api.Job, v string) { j.Name = v }),
 	flag("type", "service",
