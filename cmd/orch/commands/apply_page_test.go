@@ -20,7 +20,9 @@ func TestJobsPage(t *testing.T) {
 	}
 
 	duration := regexp.MustCompile(` \(\d+ ms\)|\b\d+s\b`)
-	normalize := func(line string) string { return strings.Join(strings.Fields(duration.ReplaceAllString(line, "")), " ") }
+	normalize := func(line string) string {
+		return strings.Join(strings.Fields(duration.ReplaceAllString(line, "")), " ")
+	}
 
 	withJobFile(t, peertest.Options{Nodes: 3}, func(t *testing.T, r *applyRig) {
 		var path string

@@ -136,7 +136,8 @@ func TestApplyOfAnUnchangedFile(t *testing.T) {
 
 		withoutCopies := strings.Replace(files["data"], "copies: 1", "", 1)
 		r.changesNothing(withoutCopies, "data")
-		r.apply(withoutCopies+"copies: 0", "", exit.Done, "copies: removed (1)")
+		r.apply(withoutCopies+"copies: 0", "", exit.Done, "copies: removed (1)", "will lose 1 of its copies")
+		r.apply("name: data\nimage: app:1", "", exit.Done, "warning: data.0 no longer uses volume data")
 	})
 }
 
@@ -282,4 +283,5 @@ func TestIgnoredInputIsReported(t *testing.T) {
 	} {
 		clitest.Waited(t, clitest.ExampleCluster(), line).Want(t, exit.Done, want)
 	}
+	clitest.Waited(t, clitest.NewCluster(nil), "run --rm -n 3 --pull often app:1").Want(t, exit.NoExec, "ignoring the number of replicas")
 }

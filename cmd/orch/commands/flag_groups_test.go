@@ -34,7 +34,7 @@ func TestHelpStartsWithCommonCommands(t *testing.T) {
 			names = append(names, strings.Fields(line)[0])
 		}
 	}
-	if got, want := strings.Join(names, " "), "deploy exec install join logs nodes ps rm rollback run start status ui"; got != want {
+	if got, want := strings.Join(names, " "), "apply deploy exec install join logs nodes ps rm rollback run start status ui"; got != want {
 		t.Errorf("got the common commands %q after the usage line, want %q:\n%s", got, want, help)
 	}
 }

@@ -173,9 +173,9 @@ func (a *applier) wait(ctx context.Context, j *progress.Job, before progress.Sta
 
 	j.Stable = DefaultStable
 	j.ShowPlacement = p.written != nil
+	j.Healthy = p.isNew() || p.isUnchanged() // an update checks the health of each new task itself
 	switch {
 	case p.isNew():
-		j.Healthy = true
 		return j.UntilReached(ctx, nil)
 	case p.planned.Plan.Action == "replace": // the job is created again, so it runs even if it was stopped
 		return j.UntilReached(ctx, old)

@@ -158,7 +158,7 @@ func (a *applier) dryRunOf(ctx context.Context, c console.Client, p *applyPlan) 
 	return nil
 }
 
-// withoutSecretVersions clears the versions that the node fills in. A rotated secret must not make an unchanged batch job run again.
+// withoutSecretVersions clears the versions that the node fills in, so that a rotated secret does not rerun an unchanged batch job.
 func withoutSecretVersions(job api.Job) api.Job {
 	job.Secrets = slices.Clone(job.Secrets)
 	for i := range job.Secrets {
@@ -177,7 +177,8 @@ func (a *applier) assumedTasks() (assumed []api.AssumedTask) {
 				assumed = append(assumed, api.AssumedTask{Task: slot.Task})
 			case slot.Action != "keep" && slot.Node != "" && job.Type != api.BatchJob: // a batch task exits
 				assumed = append(assumed, api.AssumedTask{
-					Task: slot.Task, Node: slot.Node, Image: job.Image, Resources: job.Resources, Ports: job.HostPorts(), Apart: job.ApartGroup(),
+					Task: slot.Task, Node: slot.Node, Image: job.Image,
+					Resources: job.Resources, Ports: job.HostPorts(), Apart: job.ApartGroup(),
 				})
 			}
 		}

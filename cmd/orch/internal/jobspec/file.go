@@ -50,11 +50,12 @@ func (f *Flags) readFile(job *api.Job, names []string) error {
 
 // ApplyHint returns how to update an existing job to the one that [Flags.Job] has made from a file, or "" if there is no file.
 func (f *Flags) ApplyHint(job api.Job) string {
-	saved, err := f.file.namedJob()
-	switch {
-	case f.fileWord == "":
+	if f.fileWord == "" {
 		return ""
-	case err != nil || len(saved.Differs(job)) > 0: // orch apply would drop the flags
+	}
+
+	saved, _ := f.file.namedJob() // the flags may supply what the file lacks
+	if len(saved.Differs(job)) > 0 {
 		return "to update the existing job, move the settings from the command line to the file, and run: orch apply -f " + f.fileWord
 	}
 	return "to update the existing job, run: orch apply -f " + f.fileWord
