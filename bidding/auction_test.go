@@ -323,11 +323,13 @@ func TestNobodyToAsk(t *testing.T) {
 	x, y := api.NotAsked{Node: "x", NodeName: "X", Reason: "draining"}, api.NotAsked{Node: "y", NodeName: "Y", Reason: "no driver docker"}
 	other := y
 	other.NodeName = "Z"
+	const noDocker = "no node has the driver docker: add a node with Docker (in a lab: orch lab up --driver docker), " +
+		"or run a command instead of an image: orch run --driver process COMMAND"
 	for want, notAsked := range map[string][]api.NotAsked{
 		"X: draining":                      {x},
 		"X: draining; Y: no driver docker": {x, y},
-		"no node has the driver docker (orch start --drivers)": {y, other},
-		"no nodes available": nil,
+		noDocker:                           {y, other},
+		"no nodes available":               nil,
 	} {
 		l := lot(false, 2, "x")
 		l.Candidates, l.NotAsked = nil, notAsked

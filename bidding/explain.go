@@ -19,7 +19,7 @@ type fullNode struct {
 // summarized by the closest one: "needs 64GiB; the closest match is home with 28GiB free of 31.2GiB".
 func (a *Auction) explainUnplaced(refusals []NodeRefusal) string {
 	if a.lot.DriverMissing {
-		return "no node has the driver " + a.lot.Call.Job.Driver + " (orch start --drivers)"
+		return explainMissingDriver(a.lot.Call.Job.Driver)
 	}
 
 	// Separate the nodes that lack capacity from those with other reasons.
@@ -57,6 +57,16 @@ func (a *Auction) explainUnplaced(refusals []NodeRefusal) string {
 		explanation += "; " + a.groupReasons(otherRefusals, otherNotAsked)
 	}
 	return explanation
+}
+
+// explainMissingDriver says what to do if no node has a driver. It does not name --drivers for docker: that driver is on by default, so
+// it is usually Docker itself that is missing.
+func explainMissingDriver(driver string) string {
+	if driver != "docker" {
+		return "no node has the driver " + driver + " (orch start --drivers)"
+	}
+	return "no node has the driver docker: add a node with Docker (in a lab: orch lab up --driver docker), " +
+		"or run a command instead of an image: orch run --driver process COMMAND"
 }
 
 // isCapacityRefusal reports whether a bidder of known size refused for lack of CPU or memory.

@@ -139,7 +139,7 @@ func missingImages(in Input) map[string]time.Time {
 func missingImageAlert(job *record.Job, image string, since time.Time) api.Alert {
 	name, _, pinned := strings.Cut(image, "@")
 	if strings.HasPrefix(image, api.FilesImage) {
-		message := reason.New(reason.ImageNotFound, job.Spec.Name, name)
+		message := reason.New(reason.FilesImageNotFound, job.Spec.Name, name)
 		return jobAlertWithCommand(api.AlertImageMissing, job, since, message, reason.RunRedeploy)
 	}
 

@@ -53,8 +53,12 @@ const (
 
 // Why a job cannot start. The facts are the job and the image.
 const (
-	ImageNotFound       Code = "%s needs image %s, which was not found on any reachable node or in a registry"
+	FilesImageNotFound Code = "%s needs image %s, which was not found on any reachable node or in a registry"
+	ImageNotFound      Code = "%s needs image %s, which was not found on any reachable node or in a registry; " +
+		"to test the registry, run on a node: docker pull %[2]s; to use another image: orch update %[1]s --image IMAGE; " +
+		"without a registry, build or load the image first, and then push it"
 	PinnedImageNotFound Code = "%s needs image %s, which was not found on any reachable node or in a registry; " +
+		"to test the registry, run on a node: docker pull %[2]s; " +
 		"if you rebuild the image, push it and then run: orch update %[1]s --image %[2]s"
 )
 
