@@ -83,10 +83,13 @@ func (a *agent) wait(ctx context.Context, served chan error, successors <-chan *
 	if err := a.checkAddress(ctx); err != nil {
 		return err
 	}
+	nameCheck := time.After(nameCheckAfter)
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
+		case <-nameCheck:
+			a.warnOfNamesakes(ctx)
 		case <-a.node.done:
 			return a.node.err
 		case err := <-served:

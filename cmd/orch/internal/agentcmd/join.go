@@ -103,6 +103,8 @@ func askToJoin(cmd *cobra.Command, env *console.Env, f *agentFlags, running cons
 	if joined.Note != "" {
 		env.Report().Notef("note: %s", joined.Note)
 	}
+	nodes, _ := running.Nodes(cmd.Context()) // the join has succeeded either way
+	env.Report().WarnAll(console.NameWarnings(nodes))
 	what := "joined cluster " + output.Clean(joined.Cluster.ID)
 	if joined.Already {
 		what = "already a member"
