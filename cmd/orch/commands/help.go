@@ -55,6 +55,9 @@ const formatsText = `Output formats of orch:
   -o name     names only, like -q
   --format    a Go template for each item; or json (same as -o ndjson)
 
+On a terminal that is too narrow for a table, long text wraps and minor columns are hidden; use -o wide
+to see them. Output to a pipe or a file is never wrapped, and keeps its columns.
+
 Only the result goes to stdout. Progress, warnings and errors go to stderr. On a terminal
 progress is drawn in place; elsewhere each change is a timestamped line.
 

@@ -39,9 +39,19 @@ type Setup struct {
 	Stdin     string
 	Now       func() time.Time
 	Terminal  bool
+	Width     int // of the terminal; 0 if it reports none
 	Args      []string
 	Interrupt time.Duration // InTime presses Ctrl-C after that; 0 is never
 }
+
+// A Screen is a buffer that commands take for a terminal with that many columns.
+type Screen struct {
+	bytes.Buffer
+	Columns int
+}
+
+// Width implements the method that output.Width uses.
+func (s *Screen) Width() int { return s.Columns }
 
 // NewEnv returns an Env with the given environment variables, no terminal, a fixed clock, and discarded output.
 func NewEnv(variables map[string]string) *console.Env {
@@ -56,7 +66,7 @@ func NewEnv(variables map[string]string) *console.Env {
 
 // Call runs a command line against c, or over HTTP if c is nil.
 func Call(c Cluster, s Setup) Result {
-	var out, errs bytes.Buffer
+	out, errs := Screen{Columns: s.Width}, Screen{Columns: s.Width}
 	env := NewEnv(s.Env)
 	env.Stdin = strings.NewReader(s.Stdin)
 	env.Stdout, env.Stderr = &out, &errs

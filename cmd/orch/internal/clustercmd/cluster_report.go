@@ -45,7 +45,7 @@ func describeVolume(v backup.Data) string {
 
 // printRestore says what the new cluster has, and what is left to do. Start has the steps that start its agent.
 func printRestore(w io.Writer, cluster string, b *backup.Backup, r *backup.Report, start []string) {
-	fmt.Fprintf(w, "Created cluster %s from the backup of %s (%s): %s, all stopped, and %s.\n", cluster, b.Cluster(),
+	output.ReportTo(w).Notef("Created cluster %s from the backup of %s (%s): %s, all stopped, and %s.", cluster, b.Cluster(),
 		output.Timestamp(b.Time), output.Count(len(r.Jobs), "job"), output.Count(len(r.Secrets), "secret"))
 	printSection(output.ReportTo(w), "Jobs that were bound to an old node:", output.Texts(r.Bound, func(b backup.Binding) string {
 		return b.Job + ": " + b.What

@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // exitTerminated is the exit code of a program that SIGTERM has ended.
@@ -122,6 +123,9 @@ func (s *silencer) Write(b []byte) (int, error) {
 	}
 	return s.to.Write(b)
 }
+
+// Width implements the method that [output.Width] uses.
+func (s *silencer) Width() int { return output.Width(s.to) }
 
 // watchForAbort mutes progress and calls end as soon as a task ends that aborts the command. Cause ends the watch after that time at the
 // latest, and returns the end of that task, or nil.

@@ -218,7 +218,9 @@ func (s *session) run(ctx context.Context, cmd *cobra.Command, a action) error {
 }
 
 func (s *session) invocation(cmd *cobra.Command) invocation {
-	return invocation{session: cli.NewSession(s.env, cmd), table: cli.FixedFormat(s.env, cmd, "table"), piped: s.piped}
+	table := cli.FixedFormat(s.env, cmd, "table")
+	table.NoWide = true
+	return invocation{session: cli.NewSession(s.env, cmd), table: table, piped: s.piped}
 }
 
 // completeServices offers the services of the files to a shell.

@@ -4,6 +4,8 @@ import (
 	"io"
 	"regexp"
 	"strings"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 // AddFlagToHints inserts flag wherever a message on stderr has one of the named orch commands.
@@ -66,6 +68,12 @@ func (w *hintWriter) Write(p []byte) (int, error) {
 	}
 	return len(p), nil
 }
+
+// WriteProse adds the flags before [output.Prose] wraps text, since they make its lines longer.
+func (w *hintWriter) WriteProse(text string) error { return output.Prose(w.to, w.rewrite(text)) }
+
+// Width implements the method that [output.Width] uses.
+func (w *hintWriter) Width() int { return output.Width(w.to) }
 
 func (w *hintWriter) rewrite(text string) string {
 	var out strings.Builder

@@ -130,12 +130,12 @@ func imagePrinter(env *console.Env, whole, digests bool) output.Printer[api.Node
 			named("TAG", func(i image) string { return i.Tag }),
 			digest,
 			{Head: "IMAGE ID", Key: "id", Cell: id, Value: func(i image) string { return i.ID }},
-			{Head: "CREATED", Key: "created", Age: true, Cell: func(i image) string { return output.Ago(env.Now(), i.Created) },
+			{Head: "CREATED", Key: "created", Minor: 2, Age: true, Cell: func(i image) string { return output.Ago(env.Now(), i.Created) },
 				Value: func(i image) string { return output.Timestamp(i.Created) }},
-			{Head: "SIZE", Key: "size", Cell: func(i image) string { return i.Size.String() },
+			{Head: "SIZE", Key: "size", Minor: 1, Cell: func(i image) string { return i.Size.String() },
 				Value: func(i image) string { return strconv.FormatInt(int64(i.Size), 10) }},
-			{Head: "NODES", Key: "nodes", Cell: func(i image) string { return strings.Join(i.Nodes, ",") }},
-			{Head: "JOBS", Key: "jobs", Cell: func(i image) string { return cmp.Or(strings.Join(i.Jobs, ","), "-") }},
+			{Head: "NODES", Key: "nodes", List: true, Cell: func(i image) string { return strings.Join(i.Nodes, ",") }},
+			{Head: "JOBS", Key: "jobs", List: true, Cell: func(i image) string { return cmp.Or(strings.Join(i.Jobs, ","), "-") }},
 		},
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -174,14 +175,14 @@ func (e *explainCommand) explainTask(ctx context.Context, c console.Client, id s
 	code := api.CodeOf(err)
 	switch {
 	case err == nil:
-		lines = append(lines, jobview.AuctionLines(last, t.Task.Index)...)
+		lines = append(lines, jobview.AuctionLines(last, t.Task.Index, e.width())...)
 	case code == api.AuctionExpired:
 		lines = append(lines, err.Error())
 	default:
 		return err
 	}
 	if len(t.History) > 1 || t.Task.Restarts > 0 && len(t.History) > 0 {
-		lines = appendHistory(lines, historyText(t.History, e.env.Now()))
+		lines = appendHistory(lines, historyText(t.History, e.env.Now()), e.width())
 	}
 	lines = append(lines, jobview.AuctionLegend(last, t.Task.Index)...)
 	lines = append(lines, e.isolationLines(story)...)
@@ -192,13 +193,15 @@ func (e *explainCommand) explainTask(ctx context.Context, c console.Client, id s
 		if s.ID == last.ID {
 			return nil
 		}
-		return e.printLines(append([]string{""}, jobview.AuctionLines(s, t.Task.Index)...))
+		return e.printLines(append([]string{""}, jobview.AuctionLines(s, t.Task.Index, e.width())...))
 	})
 }
 
+func (e *explainCommand) width() int { return output.Width(e.env.Stdout) }
+
 func (e *explainCommand) printLines(lines []string) error {
 	for _, line := range lines {
-		if _, err := fmt.Fprintln(e.env.Stdout, output.CleanMessage(line)); err != nil {
+		if err := output.Prose(e.env.Stdout, output.CleanMessage(line)+"\n"); err != nil {
 			return err
 		}
 	}
@@ -291,11 +294,12 @@ func historyText(attempts []api.Attempt, now time.Time) string {
 }
 
 // appendHistory adds the history of a task to the lines about its auction: beside the last line if that is a short "not asked:"
-// line, and otherwise as a line of its own.
-func appendHistory(lines []string, history string) []string {
+// line and both fit into width, and otherwise as a line of its own.
+func appendHistory(lines []string, history string, width int) []string {
 	const column = 53
 	last := len(lines) - 1
-	if !strings.HasPrefix(lines[last], jobview.NotAskedLabel) || len(lines[last]) >= column {
+	tooWide := width > 0 && column+output.TextWidth(history) > width
+	if !strings.HasPrefix(lines[last], jobview.NotAskedLabel) || len(lines[last]) >= column || tooWide {
 		return append(lines, history)
 	}
 	lines[last] = fmt.Sprintf("%-*s%s", column, lines[last], history)
@@ -315,7 +319,7 @@ func (e *explainCommand) explainJob(ctx context.Context, c console.Client, name 
 	}
 	ids := output.Texts(story.Tasks, func(t api.TaskStory) string { return t.Task.ID })
 	return eachAuction(ctx, c, ids, false, func(s api.Sheet) error {
-		return e.printLines(append([]string{""}, jobview.AuctionLines(s, -1)...))
+		return e.printLines(append([]string{""}, jobview.AuctionLines(s, -1, e.width())...))
 	})
 }
 
@@ -328,7 +332,9 @@ func (e *explainCommand) printTasks(s api.Explanation) error {
 			head += ": " + st.Reason
 		}
 	}
-	fmt.Fprintln(e.env.Stdout, output.CleanMessage(head))
+	if err := e.printLines([]string{head}); err != nil {
+		return err
+	}
 	t := &output.Table{Header: []string{"TASK", "NODE", "STATE", "SINCE", "WHY"}}
 	for _, one := range s.Tasks {
 		task := one.Task
@@ -338,13 +344,15 @@ func (e *explainCommand) printTasks(s api.Explanation) error {
 	if err := t.Print(e.env.Stdout); err != nil {
 		return err
 	}
+
+	var lines []string
 	if s.Omitted > 0 {
-		fmt.Fprintf(e.env.Stdout, "… and %s\n", output.Count(s.Omitted, "further task"))
+		lines = append(lines, "… and "+output.Count(s.Omitted, "further task"))
 	}
 	if one := s.Service; one != nil && one.Reason != "" && s.Job.Status != nil && s.Job.Status.Running > 0 {
-		fmt.Fprintf(e.env.Stdout, "\nservice %s: %s\n", one.FullName(), output.CleanMessage(one.Reason))
+		lines = append(lines, "", "service "+one.FullName()+": "+one.Reason)
 	}
-	return e.printLines(append(jobview.AutoscalingLines(s, e.env.Now()), e.isolationLines(s)...))
+	return e.printLines(slices.Concat(lines, jobview.AutoscalingLines(s, e.env.Now()), e.isolationLines(s)))
 }
 
 // whyText returns the WHY cell for a task in orch explain JOB: the reason for its state, how its node won the auction, and why the

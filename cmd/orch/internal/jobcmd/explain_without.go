@@ -35,12 +35,12 @@ func (e *explainCommand) runWithout(cmd *cobra.Command, args []string) error {
 		if e.format == "json" || e.format == "ndjson" {
 			return output.PrintJSON(e.env.Stdout, loss)
 		}
-		return e.printLines(lossLines(loss))
+		return e.printLines(lossLines(loss, e.width()))
 	})
 }
 
-// lossLines returns a summary of loss, a table of its tasks, and a line for each node that it overfills.
-func lossLines(loss api.NodeLoss) []string {
+// lossLines returns a summary of loss, a table of its tasks that is fitted to width, and a line for each node that it overfills.
+func lossLines(loss api.NodeLoss, width int) []string {
 	if len(loss.Tasks) == 0 {
 		return []string{fmt.Sprintf("If %s failed now, no task would be affected.", loss.NodeName)}
 	}
@@ -64,5 +64,5 @@ func lossLines(loss api.NodeLoss) []string {
 	for _, n := range loss.Overfilled {
 		lines = append(lines, fmt.Sprintf("%s would run out of memory: about %s needed, capacity %s.", n.NodeName, n.Use, n.Capacity))
 	}
-	return slices.Concat(lines, []string{""}, table.Lines())
+	return slices.Concat(lines, []string{""}, table.Fit(width))
 }

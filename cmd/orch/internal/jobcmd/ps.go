@@ -83,18 +83,19 @@ func taskPrinter(env *console.Env, wholeIDs bool) output.Printer[api.Task] {
 			{Head: "NODE", Key: "node_name", Cell: func(t api.Task) string { return cmp.Or(t.NodeName, t.Node.Short(), "-") }},
 			{Key: "node", Cell: func(t api.Task) string { return string(t.Node) }},
 			{Head: "STATE", Key: "state", State: true, Cell: stateText, Value: func(t api.Task) string { return string(t.State) }},
-			{Head: "SINCE", Key: "since", Age: true, Cell: func(t api.Task) string { return output.Since(env.Now(), changedAt(t)) },
+			{Head: "SINCE", Key: "since", Minor: 1, Age: true,
+				Cell:  func(t api.Task) string { return output.Since(env.Now(), changedAt(t)) },
 				Value: func(t api.Task) string { return output.Timestamp(changedAt(t)) }},
-			{Head: "RESTARTS", Key: "restarts", Cell: func(t api.Task) string {
+			{Head: "RESTARTS", Key: "restarts", Minor: 2, Cell: func(t api.Task) string {
 				if t.Node == "" {
 					return "-"
 				}
 				return strconv.Itoa(t.Restarts)
 			}},
-			{Head: "CPUS", Key: "cpus", Cell: func(t api.Task) string { return t.Resources.CPUs.String() }},
-			{Head: "MEMORY", Key: "memory", Cell: func(t api.Task) string { return t.Resources.Memory.String() },
+			{Head: "CPUS", Key: "cpus", Minor: 4, Cell: func(t api.Task) string { return t.Resources.CPUs.String() }},
+			{Head: "MEMORY", Key: "memory", Minor: 5, Cell: func(t api.Task) string { return t.Resources.Memory.String() },
 				Value: func(t api.Task) string { return jobview.InBytes(t.Resources.Memory) }},
-			{Head: "PORTS", Key: "ports", Cell: func(t api.Task) string { return jobview.PortsCell(t.Ports) },
+			{Head: "PORTS", Key: "ports", Minor: 3, Cell: func(t api.Task) string { return jobview.PortsCell(t.Ports) },
 				Value: func(t api.Task) string { return jobview.PortsText(t.Ports) }},
 			{Head: "ATTEMPT", Key: "attempt", Wide: true, Cell: func(t api.Task) string { return t.Attempt }},
 			{Head: "DRIVER", Key: "driver", Wide: true, Cell: func(t api.Task) string { return t.Driver }},

@@ -18,13 +18,19 @@ const maxAwards = 30
 const NotAskedLabel = "not asked: "
 
 // AuctionLines formats an auction record as lines of text: a headline, a table of bids, and the awards. Task is the index of the task to
-// explain, or -1 for all tasks of the auction.
-func AuctionLines(s api.Sheet, task int) []string {
-	lines := []string{fmt.Sprintf("auction %s by %s, %s, asked %d of %d, %s ms (call %s, award %s)      score = weighted mean, each term 0..1",
+// explain, or -1 for all tasks of the auction. The table is fitted to width, as by [output.Table.Fit].
+func AuctionLines(s api.Sheet, task, width int) []string {
+	const scale = "score = weighted mean, each term 0..1"
+	headline := fmt.Sprintf("auction %s by %s, %s, asked %d of %d, %s ms (call %s, award %s)",
 		s.ID, cmp.Or(s.AuctioneerName, s.Auctioneer.Short()), output.Count(len(s.Slots), "task"), len(s.Bids), s.Known,
-		output.Number(s.TotalMS), output.Number(s.CallMS), output.Number(s.AwardMS))}
+		output.Number(s.TotalMS), output.Number(s.CallMS), output.Number(s.AwardMS))
+	lines := []string{headline + "      " + scale}
+	if width > 0 && output.TextWidth(lines[0]) > width {
+		lines = []string{headline, scale}
+	}
+
 	offers := offersFor(s, task)
-	lines = append(lines, bids(s, task, offers).Lines()...)
+	lines = append(lines, bids(s, task, offers).Fit(width)...)
 	lines = append(lines, awards(s, task)...)
 	var not []string
 	for _, n := range s.NotAsked {

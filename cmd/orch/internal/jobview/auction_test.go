@@ -28,7 +28,7 @@ func award(slot int, node string, score float64) api.SheetRow {
 func wantRows(t *testing.T, s api.Sheet, task int, want ...string) {
 	t.Helper()
 	var got []string
-	for _, line := range jobview.AuctionLines(s, task)[2:] {
+	for _, line := range jobview.AuctionLines(s, task, 0)[2:] {
 		got = append(got, strings.Join(strings.Fields(line), " "))
 	}
 	if !slices.Equal(got, want) {

@@ -1,7 +1,6 @@
 package jobview
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -111,10 +110,7 @@ func (v *statsView) print(stats api.Stats) error {
 	}
 	switch {
 	case v.redraw:
-		picture := bytes.NewBufferString("\x1b[H\x1b[2J")
-		if err = v.printer.Print(picture, v.options, list); err == nil { // in one piece, so that it does not flicker
-			_, err = picture.WriteTo(v.env.Stdout)
-		}
+		err = v.printer.Redraw(v.env.Stdout, v.options, list)
 	case v.live:
 		err = v.changes.Print(v.env.Stdout, v.env.Now().UTC().Format(time.RFC3339), list)
 	default:
@@ -165,10 +161,10 @@ func statsPrinter(wholeIDs bool) output.Printer[api.TaskStats] {
 				Cell:  func(s stats) string { return ifMeasured(s, s.Memory.String()) + " / " + s.MemoryLimit.String() },
 				Value: func(s stats) string { return InBytes(s.Memory) }},
 			{Key: "memory_limit", Cell: func(s stats) string { return InBytes(s.MemoryLimit) }},
-			{Head: "MEM %", Cell: func(s stats) string { return ifMeasured(s, decimal(s.MemoryPercent())+"%") }},
+			{Head: "MEM %", Minor: 1, Cell: func(s stats) string { return ifMeasured(s, decimal(s.MemoryPercent())+"%") }},
 		}, trafficColumns("NET I/O", "network_received", "network_sent", network),
 			trafficColumns("BLOCK I/O", "disk_read", "disk_written", disk), []output.Column[stats]{
-				{Head: "PIDS", Key: "pids", Cell: func(s stats) string { return strconv.Itoa(s.PIDs) }},
+				{Head: "PIDS", Key: "pids", Minor: 3, Cell: func(s stats) string { return strconv.Itoa(s.PIDs) }},
 				{Head: "RESERVED CPUS", Key: "reserved_cpus", Wide: true, Cell: func(s stats) string { return s.Reserved.CPUs.String() }},
 				{Head: "RESERVED MEM", Key: "reserved_memory", Wide: true, Cell: func(s stats) string { return s.Reserved.Memory.String() },
 					Value: func(s stats) string { return InBytes(s.Reserved.Memory) }},
@@ -198,7 +194,7 @@ func trafficColumns(head, in, out string, bytes func(api.TaskStats) []int64) []o
 	}
 	size := func(n int64) string { return units.HumanSizeWithPrecision(float64(n), 3) }
 	return []output.Column[api.TaskStats]{
-		{Head: head, Cell: cell(func(n []int64) string { return size(n[0]) + " / " + size(n[1]) })},
+		{Head: head, Minor: 2, Cell: cell(func(n []int64) string { return size(n[0]) + " / " + size(n[1]) })},
 		{Key: in, Cell: cell(func(n []int64) string { return strconv.FormatInt(n[0], 10) })},
 		{Key: out, Cell: cell(func(n []int64) string { return strconv.FormatInt(n[1], 10) })},
 	}

@@ -114,8 +114,7 @@ func printFindings(env *console.Env, o output.Options, found []check.Finding, al
 	if len(alerts) == 0 {
 		return nil
 	}
-	_, err := fmt.Fprintln(env.Stdout, strings.Join(jobview.AlertsOverview(env.Now(), alerts, len(alerts)), "\n"))
-	return err
+	return output.Prose(env.Stdout, strings.Join(jobview.AlertsOverview(env.Now(), alerts, len(alerts)), "\n")+"\n")
 }
 
 // checkCluster checks the cluster in rounds until nothing is wrong, the findings will not change, or wait has elapsed. It returns

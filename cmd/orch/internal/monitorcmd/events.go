@@ -151,8 +151,10 @@ func (e *eventsCommand) print(event api.Event) error {
 	case e.format == "ndjson":
 		return output.PrintJSON(e.env.Stdout, event)
 	}
-	_, err := fmt.Fprintf(e.env.Stdout, "%s  %-15s  %s\n",
-		e.timeText(event.Time), output.Clean(string(event.Type)), output.CleanMessage(event.Message))
+
+	prefix := fmt.Sprintf("%s  %-15s  ", e.timeText(event.Time), output.Clean(string(event.Type)))
+	lines := output.WrapAfter(prefix, output.CleanMessage(event.Message), output.Width(e.env.Stdout))
+	_, err := fmt.Fprintln(e.env.Stdout, strings.Join(lines, "\n"))
 	return err
 }
 

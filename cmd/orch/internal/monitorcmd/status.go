@@ -156,16 +156,17 @@ func (s *statusCommand) printScreen(ctx context.Context, c console.Client, alert
 		s.env.Report().Warnf("%s runs a newer version of orch than the connected node and may report more alerts; query it with --api",
 			newer)
 	}
+	s.env.Report().WarnAll(console.NameWarnings(nodes))
 	limit := screenAlerts
 	if s.all {
 		limit = len(alerts)
 	}
-	_, err = fmt.Fprintf(s.env.Stdout, "Nodes  %s\nJobs   %s\n\n%s\n", jobview.NodesOverview(nodes), jobview.JobsOverview(jobs),
+	screen := fmt.Sprintf("Nodes  %s\nJobs   %s\n\n%s\n", jobview.NodesOverview(nodes), jobview.JobsOverview(jobs),
 		s.env.WithTarget(strings.Join(jobview.AlertsOverview(s.env.Now(), alerts, limit), "\n")))
-	if err == nil {
-		_, err = fmt.Fprint(s.env.Stdout, s.env.WithTarget(receiversOff(ctx, c)+riskyLossLine(ctx, c)+suggestRebalance(ctx, c, nodes, jobs)))
+	if err := output.Prose(s.env.Stdout, screen); err != nil {
+		return err
 	}
-	return err
+	return output.Prose(s.env.Stdout, s.env.WithTarget(receiversOff(ctx, c)+riskyLossLine(ctx, c)+suggestRebalance(ctx, c, nodes, jobs)))
 }
 
 // receiversOff returns a line that names the receivers which are off, or "". That is no alert, since a user has asked for it.

@@ -137,7 +137,7 @@ func addressPrinter(env *console.Env) output.Printer[addressRow] {
 			{Head: "ADDRESS", Key: "address", Cell: func(r addressRow) string { return r.Address }},
 			{Head: "NODE", Key: "node", Cell: func(r addressRow) string { return r.Node }},
 			{Head: "STATE", Key: "state", Cell: func(r addressRow) string { return string(r.State) }},
-			{Head: "SINCE", Key: "since", Age: true,
+			{Head: "SINCE", Key: "since", Minor: 1, Age: true,
 				Cell:  func(r addressRow) string { return output.Ago(env.Now(), output.TimeOrZero(r.Since)) },
 				Value: func(r addressRow) string { return output.Timestamp(output.TimeOrZero(r.Since)) }},
 			{Head: "INTERFACE", Key: "interface", Wide: true, Cell: func(r addressRow) string { return cmp.Or(r.Interface, "-") }},

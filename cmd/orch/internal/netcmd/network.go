@@ -61,7 +61,7 @@ func newNetworkListCommand(env *console.Env) *cobra.Command {
 		Columns: []output.Column[api.Network]{
 			{Head: "NETWORK", Key: "name", Cell: name},
 			{Head: "INTERNAL BY", Key: "internal_by", Cell: func(n api.Network) string { return cmp.Or(n.InternalBy, "-") }},
-			{Head: "JOBS", Key: "jobs", Cell: func(n api.Network) string { return strings.Join(n.Jobs, ", ") }},
+			{Head: "JOBS", Key: "jobs", List: true, Cell: func(n api.Network) string { return strings.Join(n.Jobs, ", ") }},
 		},
 	}
 	read := func(ctx context.Context, c console.Client) (list output.List[api.Network], _ error) {
@@ -145,7 +145,7 @@ func reportIsolation(ctx context.Context, env *console.Env, c console.Client) (i
 		return false, fmt.Errorf("cannot determine which connections would be blocked: %w", err)
 	}
 	for _, line := range reportLines(report, env.Now()) {
-		fmt.Fprintln(env.Stdout, output.Clean(line))
+		_ = output.Prose(env.Stdout, output.Clean(line)+"\n")
 	}
 	for _, why := range report.Obstacles {
 		env.Report().Errorf("%s", why)

@@ -36,6 +36,7 @@ func NewNodesCommand(env *console.Env) *cobra.Command {
 					forPeople := (l.Format == "table" || l.Format == "wide") && env.IsTerminal(env.Stderr)
 					if v, ok := c.View(); ok && err == nil && forPeople && !l.Watch {
 						env.Report().Notef("# seen from %s, %d of %d alive", v.Name, v.Alive, v.Known)
+						env.Report().WarnAll(console.NameWarnings(list.Values()))
 					}
 					return list, err
 				})
@@ -81,22 +82,22 @@ func nodePrinter(env *console.Env, wholeIDs bool) output.Printer[api.Node] {
 			{Head: "ID", Key: "id", Cell: id, Value: func(n api.Node) string { return string(n.ID) }},
 			{Head: "STATUS", State: true, Cell: nodeStatus},
 			{Key: "status", Cell: func(n api.Node) string { return string(n.Status) }},
-			{Head: "CPUS (FREE)", Cell: func(n api.Node) string {
+			{Head: "CPUS (FREE)", Minor: 2, Cell: func(n api.Node) string {
 				return n.Capacity.CPUs.String() + " (" + free(n, n.Free.CPUs.String()) + ")"
 			}},
 			{Key: "cpus", Cell: func(n api.Node) string { return n.Capacity.CPUs.String() }},
 			{Key: "cpus_free", Cell: func(n api.Node) string { return free(n, n.Free.CPUs.String()) }},
-			{Head: "MEMORY (FREE)", Cell: func(n api.Node) string {
+			{Head: "MEMORY (FREE)", Minor: 3, Cell: func(n api.Node) string {
 				return n.Capacity.Memory.String() + " (" + free(n, n.Free.Memory.String()) + ")"
 			}},
 			{Key: "memory", Cell: func(n api.Node) string { return jobview.InBytes(n.Capacity.Memory) }},
 			{Key: "memory_free", Cell: func(n api.Node) string { return free(n, jobview.InBytes(n.Free.Memory)) }},
-			{Head: "DISK FREE", Cell: func(n api.Node) string { return diskFree(n, roundedDown) }},
-			{Head: "TASKS", Key: "tasks", Cell: func(n api.Node) string { return strconv.Itoa(n.Tasks) }},
-			{Head: "DRIVERS", Key: "drivers", Cell: func(n api.Node) string { return cmp.Or(strings.Join(n.Drivers, ","), "-") }},
-			{Head: "ADDRESS", Key: "address", Cell: nodeAddress, Value: func(n api.Node) string { return n.Address }},
-			{Head: "VERSION", Key: "version", Cell: func(n api.Node) string { return n.Version }},
-			{Head: "SEEN", Key: "seen_at", Age: true, Cell: func(n api.Node) string {
+			{Head: "DISK FREE", Minor: 7, Cell: func(n api.Node) string { return diskFree(n, roundedDown) }},
+			{Head: "TASKS", Key: "tasks", Minor: 1, Cell: func(n api.Node) string { return strconv.Itoa(n.Tasks) }},
+			{Head: "DRIVERS", Key: "drivers", Minor: 5, Cell: func(n api.Node) string { return cmp.Or(strings.Join(n.Drivers, ","), "-") }},
+			{Head: "ADDRESS", Key: "address", Minor: 4, Cell: nodeAddress, Value: func(n api.Node) string { return n.Address }},
+			{Head: "VERSION", Key: "version", Minor: 8, Cell: func(n api.Node) string { return n.Version }},
+			{Head: "SEEN", Key: "seen_at", Minor: 6, Age: true, Cell: func(n api.Node) string {
 				if n.Self {
 					return "now"
 				}

@@ -89,8 +89,7 @@ func (r *rebalanceCommand) plan(ctx context.Context, c console.Client) error {
 	if len(moves) > 0 {
 		fmt.Fprintln(r.env.Stdout)
 	}
-	_, err = fmt.Fprintf(r.env.Stdout, "Cannot move:\n%s", strings.Join(lines, ""))
-	return err
+	return output.Prose(r.env.Stdout, "Cannot move:\n"+strings.Join(lines, ""))
 }
 
 // stayLines returns a line for those tasks of one job that follow each other in all, and stay for the same reason.

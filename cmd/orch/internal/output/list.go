@@ -87,6 +87,15 @@ func PrintJSON(w io.Writer, v any) error {
 	return err
 }
 
+// Values returns the decoded items of l.
+func (l List[T]) Values() []T {
+	values := make([]T, len(l.Items))
+	for i, item := range l.Items {
+		values[i] = item.Value
+	}
+	return values
+}
+
 // JSON returns what -o json prints for l: its Body, or else its items as an array.
 func (l List[T]) JSON() []byte {
 	if l.Body != nil {

@@ -19,7 +19,8 @@ const FormatTemplate = "template"
 type Options struct {
 	Format   string // one of Formats, or FormatTemplate
 	Template string // for FormatTemplate
-	MaxCell  int    // longer cells of a table are cut; 0 cuts none
+	MaxCell  int    // see Table.MaxCell; 0, as with --no-trunc, also hides no column
+	NoWide   bool   // the command has no -o wide, so no column may be hidden
 	Colour   bool   // colour the states in a table
 }
 
@@ -53,6 +54,8 @@ type Column[T any] struct {
 	Head  string // header in tables; "" leaves the column out of them
 	Key   string // header in CSV; "" leaves the column out of it
 	Wide  bool   // tables show the column only with -o wide
+	Minor int    // if not 0, a narrow terminal leaves the column to -o wide; lower numbers are kept first
+	List  bool   // the cell is a comma-separated list, of which a terminal shows only the start
 	State bool   // the cell is a state, and is coloured on a terminal
 	Whole bool   // the cell is never cut, since its end says what to do
 	Age   bool   // the cell changes with time alone, which --watch does not count as a change
@@ -112,11 +115,15 @@ func (p Printer[T]) PrintAll(w io.Writer, o Options, values []T) error {
 }
 
 func (p Printer[T]) table(o Options, l List[T]) *Table {
-	t := &Table{MaxCell: o.MaxCell, states: map[int]bool{}, whole: map[int]bool{}}
+	t := &Table{MaxCell: o.MaxCell, states: map[int]bool{}, whole: map[int]bool{}, lists: map[int]bool{}, minor: map[int]int{}}
+	mayHide := o.Format == "table" && o.MaxCell > 0 && !o.NoWide
 	columns := slices.DeleteFunc(slices.Clone(p.Columns), func(c Column[T]) bool { return c.Head == "" || c.Wide && o.Format != "wide" })
 	for i, c := range columns {
 		t.Header = append(t.Header, c.Head)
-		t.states[i], t.whole[i] = c.State && o.Colour, c.Whole
+		t.states[i], t.whole[i], t.lists[i] = c.State && o.Colour, c.Whole, c.List
+		if mayHide {
+			t.minor[i] = c.Minor
+		}
 	}
 	for _, item := range l.Items {
 		row := make([]string, len(columns))
@@ -235,7 +242,7 @@ func (c *Changes[T]) rows(w io.Writer, at string, changed List[T], gone []string
 		name, _, _ := strings.Cut(key, "\x00")
 		t.Add(at, name, "gone")
 	}
-	lines := t.Lines()
+	lines := t.Lines() // not fitted, since later rows must have the same columns
 	if !header {
 		lines = lines[1:]
 	}

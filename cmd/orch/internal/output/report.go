@@ -31,9 +31,9 @@ func (m Message) String() string { return prefixes[m.Level] + CleanMessage(m.Tex
 // A Reporter takes the notes, warnings and hints of a command.
 type Reporter func(Message)
 
-// ReportTo returns the Reporter that prints each message to w, in a single write.
+// ReportTo returns the Reporter that prints each message to w, as [Prose] does.
 func ReportTo(w io.Writer) Reporter {
-	return func(m Message) { fmt.Fprintln(w, m) }
+	return func(m Message) { _ = Prose(w, m.String()+"\n") } // a failed message cannot be reported either
 }
 
 // Collect returns a Reporter that appends to messages, for code that decides now what is printed later.
@@ -75,7 +75,7 @@ func (r Reporter) WarnAll(texts []string) {
 }
 
 // Prompt prints a question to w, and leaves the cursor after it.
-func Prompt(w io.Writer, question string) { fmt.Fprint(w, question) }
+func Prompt(w io.Writer, question string) { _ = Prose(w, question) }
 
 // Verbatim prints text to w unchanged, in a single write. It is for what cannot be a [Message], such as a JSON document or a block with
 // the log lines of a task. The caller escapes control characters, and ends the last line.

@@ -12,17 +12,26 @@ import (
 type Table struct {
 	Header  []string // nil for none
 	Rows    [][]string
-	MaxCell int // longer cells are cut to so many characters; 0 cuts none
+	MaxCell int // Lines cuts longer cells to so many characters, and Fit only lists; 0 cuts none
 
 	states map[int]bool // the columns to colour
 	whole  map[int]bool // the columns that are not cut
+	lists  map[int]bool // see Column.List
+	minor  map[int]int  // see Column.Minor
 }
 
 // Add appends a row.
 func (t *Table) Add(cells ...string) { t.Rows = append(t.Rows, cells) }
 
-// Print writes the table to w.
-func (t *Table) Print(w io.Writer) error { return printLines(w, t.Lines()) }
+// Print writes the table to w. On a terminal it fits the table to the width, as [Table.Fit] does.
+func (t *Table) Print(w io.Writer) error { return printLines(w, t.Fit(Width(w))) }
+
+func (t *Table) allRows() [][]string {
+	if t.Header == nil {
+		return t.Rows
+	}
+	return slices.Concat([][]string{t.Header}, t.Rows)
+}
 
 func printLines(w io.Writer, lines []string) error {
 	for _, line := range lines {
@@ -36,10 +45,7 @@ func printLines(w io.Writer, lines []string) error {
 // Lines returns the table as lines of text, with two spaces between columns. Control characters in cells are escaped, since names
 // and reasons come from other machines.
 func (t *Table) Lines() []string {
-	rows := t.Rows
-	if t.Header != nil {
-		rows = slices.Concat([][]string{t.Header}, rows)
-	}
+	rows := t.allRows()
 	cells := make([][]string, len(rows))
 	var width []int
 	for n, row := range rows {
@@ -59,9 +65,9 @@ func (t *Table) Lines() []string {
 	for n, row := range cells {
 		var b strings.Builder
 		for i, c := range row {
-			pad := width[i] + 2 - utf8.RuneCountInString(c)
+			pad := width[i] + gap - utf8.RuneCountInString(c)
 			if t.states[i] && (n > 0 || t.Header == nil) {
-				c = colourState(c)
+				c = colourState(c, c)
 			}
 			b.WriteString(c + strings.Repeat(" ", pad))
 		}
@@ -70,11 +76,11 @@ func (t *Table) Lines() []string {
 	return lines
 }
 
-// colourState colours a state by its first word, or its health: green for healthy, yellow for
+// colourState colours s, which is a state or one of its lines, by the state's first word or its health: green for healthy, yellow for
 // changing, red for broken.
-func colourState(s string) string {
-	word, _, _ := strings.Cut(s, " ")
-	if strings.HasSuffix(s, "(unhealthy)") {
+func colourState(state, s string) string {
+	word, _, _ := strings.Cut(state, " ")
+	if strings.HasSuffix(state, "(unhealthy)") {
 		word = "failed"
 	}
 	var colour string

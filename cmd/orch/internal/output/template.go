@@ -77,7 +77,7 @@ func printTemplate[T any](out io.Writer, format string, l List[T]) error {
 			}
 		}
 	}
-	return table.Print(out)
+	return printLines(out, table.Lines()) // the user has chosen the layout, so it is not fitted
 }
 
 var (

@@ -14,7 +14,7 @@ import (
 
 const (
 	maxShown = 30 // the most tasks that are listed one by one
-	perLine  = 3  // tasks on one line of a terminal
+	perLine  = 3  // the most tasks on one line of a terminal
 )
 
 // How long the wait for a Short job stays silent before it prints a reminder, if stderr is not a terminal.
@@ -91,29 +91,43 @@ func (j *Job) headline(s Status, parts ...string) string {
 	return output.CleanMessage(strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "  "))
 }
 
-// render returns the lines that show s on a terminal: the headline, and the tasks. If there are too many tasks to show, those that
-// have not reached their wanted state come first.
+// render returns the lines that show s on a terminal: the headline, and the tasks in as many columns as fit.
 func (j *Job) render(s Status) []string {
 	placement := j.placement
 	if len(placement) >= 80 {
 		placement = ""
 	}
+
+	width := output.Width(j.Stderr)
+	tooWide := func(line string) bool { return width > 0 && output.TextWidth(line) > width }
+	grid := taskGrid(s, perLine)
+	for columns := perLine - 1; columns > 0 && slices.ContainsFunc(grid, tooWide); columns-- {
+		grid = taskGrid(s, columns)
+	}
+	return append([]string{j.headline(s, placement)}, grid...)
+}
+
+// taskGrid returns the tasks of s in that many columns. If there are too many tasks to show, those that have not reached their wanted
+// state come first.
+func taskGrid(s Status, columns int) []string {
+	shown := maxShown / perLine * columns
 	tasks := slices.Concat(s.Tasks, s.Leaving)
-	more := len(tasks) - maxShown
+	more := len(tasks) - shown
 	if more > 0 {
 		open := slices.DeleteFunc(slices.Clone(tasks), s.isDone)
 		done := slices.DeleteFunc(tasks, func(t api.Task) bool { return !s.isDone(t) })
-		tasks = slices.Concat(open, done)[:maxShown]
+		tasks = slices.Concat(open, done)[:shown]
 	}
 	t := &output.Table{MaxCell: 36}
-	for some := range slices.Chunk(tasks, perLine) {
+	for some := range slices.Chunk(tasks, columns) {
 		var row []string
 		for _, task := range some {
 			row = append(row, "  "+task.ID+"  "+taskText(task))
+			t.MaxCell = max(t.MaxCell, len("  "+task.ID+"  restarting…")) // a long name is not cut
 		}
 		t.Add(row...)
 	}
-	lines := append([]string{j.headline(s, placement)}, t.Lines()...)
+	lines := t.Lines()
 	if more > 0 {
 		lines = append(lines, fmt.Sprintf("  … and %d more", more))
 	}
@@ -157,5 +171,5 @@ func (j *Job) end(s Status, next string, args ...any) {
 	}
 	b.WriteString(j.lastLines)
 	fmt.Fprintln(&b, output.CleanMessage(fmt.Sprintf(next, args...)))
-	output.Verbatim(j.Stderr, b.String())
+	_ = output.Prose(j.Stderr, b.String()) // the exit code reports the outcome too
 }

@@ -5,7 +5,12 @@ import (
 	"io"
 	"strings"
 	"sync"
+
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
+
+// maxWrapped is the most lines that wrapping may give the blocks of a [Screen]. Lines that scroll off the terminal cannot be erased.
+const maxWrapped = 20
 
 // A Screen keeps blocks of status lines, one for each job, at the bottom of a terminal, and redraws them in place. What is written
 // to it appears above them. It is safe for concurrent use.
@@ -34,6 +39,19 @@ func (s *Screen) Write(p []byte) (int, error) {
 	return n, err
 }
 
+// WriteProse is like [Screen.Write], and wraps text as [output.Prose] does.
+func (s *Screen) WriteProse(text string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.clear()
+	err := output.Prose(s.out, text)
+	s.draw()
+	return err
+}
+
+// Width implements the method that [output.Width] uses.
+func (s *Screen) Width() int { return output.Width(s.out) }
+
 // Show replaces the lines of the named block. With no lines, the block disappears.
 func (s *Screen) Show(name string, lines []string) {
 	s.mu.Lock()
@@ -45,12 +63,21 @@ func (s *Screen) Show(name string, lines []string) {
 	}
 }
 
+// all returns the lines of all blocks, wrapped to the terminal unless that makes too many.
 func (s *Screen) all() []string {
-	var lines []string
+	var lines, wrapped []string
 	for _, name := range s.names {
 		lines = append(lines, s.parts[name]...)
 	}
-	return lines
+
+	width := s.Width()
+	for _, line := range lines {
+		wrapped = append(wrapped, output.Wrap(line, width)...)
+	}
+	if len(wrapped) > maxWrapped {
+		return lines
+	}
+	return wrapped
 }
 
 // draw writes all blocks at the cursor. It turns line wrapping off meanwhile (?7l), since wrapped lines would make the count of

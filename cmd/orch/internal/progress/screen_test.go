@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
@@ -25,5 +27,16 @@ func TestScreen(t *testing.T) {
 		"\x1b[2F\x1b[J"
 	if out.String() != want {
 		t.Errorf("got %q\nwant %q", out.String(), want)
+	}
+}
+
+func TestScreenErasesWrappedLines(t *testing.T) {
+	out := &clitest.Screen{Columns: 10}
+	s := progress.NewScreen(out, "a")
+	s.Show("a", []string{"one two three"})
+	output.ReportTo(s).Notef("four five six")
+	const block = "\x1b[?7lone two\n  three\x1b[?7h\n"
+	if got, want := out.String(), block+"\x1b[2F\x1b[Jfour five\n  six\n"+block; got != want {
+		t.Errorf("got %q\nwant %q", got, want)
 	}
 }

@@ -115,7 +115,7 @@ func secretPrinter(env *console.Env) output.Printer[api.Secret] {
 		Name: func(s api.Secret) string { return s.Name },
 		Columns: []output.Column[api.Secret]{
 			{Head: "SECRET", Key: "name", Cell: func(s api.Secret) string { return s.Name }},
-			{Head: "JOBS", Key: "jobs", Cell: func(s api.Secret) string { return cmp.Or(strings.Join(s.Jobs, ","), "-") }},
+			{Head: "JOBS", Key: "jobs", List: true, Cell: func(s api.Secret) string { return cmp.Or(strings.Join(s.Jobs, ","), "-") }},
 			{Head: "BYTES", Key: "size", Cell: func(s api.Secret) string { return strconv.Itoa(s.Size) }},
 			{Head: "CHANGED", Key: "updated_at", Age: true, Cell: func(s api.Secret) string { return output.Ago(env.Now(), s.UpdatedAt) },
 				Value: func(s api.Secret) string { return output.Timestamp(s.UpdatedAt) }},

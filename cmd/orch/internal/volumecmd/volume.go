@@ -91,8 +91,10 @@ func volumePrinter(env *console.Env) output.Printer[api.VolumeCopy] {
 		Columns: []output.Column[api.VolumeCopy]{
 			{Head: "VOLUME", Key: "name", Cell: func(v api.VolumeCopy) string { return v.Name }},
 			{Head: "NODE", Key: "node", Cell: func(v api.VolumeCopy) string { return v.NodeName }},
-			{Head: "JOBS", Key: "jobs", Cell: func(v api.VolumeCopy) string { return cmp.Or(strings.Join(v.Jobs, ","), "-") }},
-			{Head: "MADE", Key: "created_at", Age: true, Cell: func(v api.VolumeCopy) string { return output.Ago(env.Now(), v.CreatedAt) },
+			{Head: "JOBS", Key: "jobs", List: true, Minor: 1,
+				Cell: func(v api.VolumeCopy) string { return cmp.Or(strings.Join(v.Jobs, ","), "-") }},
+			{Head: "MADE", Key: "created_at", Minor: 2, Age: true,
+				Cell:  func(v api.VolumeCopy) string { return output.Ago(env.Now(), v.CreatedAt) },
 				Value: func(v api.VolumeCopy) string { return output.Timestamp(v.CreatedAt) }},
 			{Key: "used", Cell: func(v api.VolumeCopy) string { return strconv.FormatBool(v.Used) }},
 			{Head: "ENGINE", Key: "engine", Wide: true, Cell: func(v api.VolumeCopy) string { return v.Engine }},

@@ -56,9 +56,10 @@ func deletedPrinter(env *console.Env) output.Printer[api.DeletedVolume] {
 			{Head: "EXPIRES", Key: "expires_at", Age: true,
 				Cell:  func(v row) string { return "in " + output.Since(v.ExpiresAt, env.Now()) },
 				Value: func(v row) string { return output.Timestamp(v.ExpiresAt) }},
-			{Head: "CREATED", Key: "created_at", Age: true, Cell: func(v row) string { return output.Ago(env.Now(), v.CreatedAt) },
+			{Head: "CREATED", Key: "created_at", Minor: 2, Age: true,
+				Cell:  func(v row) string { return output.Ago(env.Now(), v.CreatedAt) },
 				Value: func(v row) string { return output.Timestamp(v.CreatedAt) }},
-			{Head: "PROJECT", Key: "project", Cell: func(v row) string { return cmp.Or(v.Project, "-") },
+			{Head: "PROJECT", Key: "project", Minor: 1, Cell: func(v row) string { return cmp.Or(v.Project, "-") },
 				Value: func(v row) string { return v.Project }},
 		},
 	}
