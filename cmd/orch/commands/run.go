@@ -82,6 +82,7 @@ func Execute(ctx context.Context, env *console.Env, args []string) int {
 	root.SetArgs(composecmd.SpellOut(root, joinFlagValues(append([]string{}, args...)))) // nil would mean os.Args
 	cmd, err := root.ExecuteContextC(ctx)
 
+	err = labcmd.PointToLab(ctx, env, cmd, err)
 	code := report(ctx, env, cmd, err)
 	if code != exit.Done {
 		labcmd.WarnAfterFailure(env, cmd)

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"path"
@@ -92,10 +91,7 @@ func watch[T any](ctx context.Context, env *console.Env, c console.Client, o out
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err == nil && redraw:
-			picture := bytes.NewBufferString("\x1b[H\x1b[2J")
-			if err = p.Print(picture, o, list); err == nil { // in one piece, so that it does not flicker
-				_, err = picture.WriteTo(env.Stdout)
-			}
+			err = p.Redraw(env.Stdout, o, list)
 		case err == nil:
 			err = changes.Print(env.Stdout, env.Now().UTC().Format(time.RFC3339), list)
 		}

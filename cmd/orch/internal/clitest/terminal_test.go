@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/commands"
@@ -101,6 +102,22 @@ func TestProgressFitsTheTerminal(t *testing.T) {
 	got := clitest.InTime(t, f, clitest.Setup{Args: strings.Fields("run --name web -n 3 nginx"), Terminal: true, Width: 40})
 	got.Want(t, 0, "  web.2  running on a-long-node-name")
 	wantFit(t, 40, escapes.ReplaceAllString(got.Err, ""))
+}
+
+func TestWatchFitsTheTerminal(t *testing.T) {
+	s := clitest.Setup{Args: []string{"ps", "-w"}, Terminal: true, Width: 80, Interrupt: time.Second / 2}
+	got := escapes.ReplaceAllString(clitest.InTime(t, newTroubled(), s).Out, "")
+	if want := "more columns with -o wide"; !strings.Contains(got, want) {
+		t.Errorf("got\n%swant %q", got, want)
+	}
+	wantFit(t, 80, got)
+}
+
+func TestWaitExplainsAtOnceAndKeepsItsExitCode(t *testing.T) {
+	c := newTroubled()
+	c.JobList[1].Status = &api.Status{State: api.JobFailed, Reason: "no node has the image"}
+	got := clitest.InTime(t, c, clitest.Setup{Args: []string{"wait", "web"}, Terminal: true})
+	got.Want(t, 5, "web: failed: no node has the image", "Still waiting").WantTook(t, 10*time.Minute, 11*time.Minute)
 }
 
 func TestWarningOfDuplicateNodeNames(t *testing.T) {

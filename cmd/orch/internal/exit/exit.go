@@ -135,7 +135,8 @@ func Hint(err error) string {
 		return "select another node with --api or ORCH_API, or test the connection with: ssh USER@HOST orch nodes"
 	case errors.Is(err, rest.ErrUnreachable):
 		return "is the agent running? For a remote cluster, run orch context create NAME ssh://USER@HOST " +
-			"and orch context use NAME, or set --api or ORCH_API. To make this host a node, run: orch start"
+			"and orch context use NAME, or set --api or ORCH_API. For a lab, set ORCH_API to an address from: sudo orch lab ls. " +
+			"To make this host a node, run: orch start"
 	case errors.Is(err, rest.ErrOutcomeUnknown):
 		return "to check whether the change was applied, run: orch jobs"
 	case errors.Is(err, context.DeadlineExceeded):

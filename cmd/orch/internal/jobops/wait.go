@@ -30,7 +30,9 @@ func Wait(ctx context.Context, session console.Session, names []string, goal api
 func waitForJobs(ctx context.Context, env *console.Env, c console.Client, names []string, goal api.Goal, out io.Writer) error {
 	late, failed := false, false
 	for _, name := range names {
+		stopExplaining := jobview.ExplainWait(ctx, env, c, name, goal)
 		job, reached, err := c.WaitJob(ctx, name, goal)
+		stopExplaining()
 		switch {
 		case err != nil:
 			return fmt.Errorf("cannot wait for %s: %w", name, err)
