@@ -15,16 +15,17 @@ func TestReadme(t *testing.T) {
 	parallel(t)
 	ctx := deadline(t, 3*patience)
 
-	blocks := readmeBlocks(t, "Quick start", 9)
+	blocks := readmeBlocks(t, "Quick start", 11)
 	build, agents, listNodes, submit := blocks[0], commandsIn(t, blocks[1], 2), blocks[2], blocks[3]
-	kill, showRepair, cleanUp, submitProcess, experiment := blocks[4], blocks[5], blocks[6], blocks[7], blocks[8]
+	jobFile, apply := blocks[4], blocks[5]
+	kill, showRepair, cleanUp, submitProcess, experiment := blocks[6], blocks[7], blocks[8], blocks[9], blocks[10]
 	start, join := strings.TrimSpace(agents[0]), strings.TrimSpace(agents[1])
 	says(t, "the first command", build, "make build") // the Makefile has run it for this test
 
 	host := newNetwork(t).machine("laptop", "192.168.1.9/24")
 	haveImage(t, host.Host(), "tiny:1")
 	host.haveStandIn("nginx:1.27", "site 80")
-	for _, name := range []string{"site.yaml", "nightly.yaml", "power-cut.yaml"} {
+	for _, name := range []string{"site.yaml", "nightly.yaml", "power-cut.yaml", "web.yaml"} {
 		host.must("mkdir -p ~/scenarios/examples && cat >~/scenarios/examples/"+name, testkit.Read(t, "examples/"+name))
 	}
 
@@ -44,6 +45,12 @@ func TestReadme(t *testing.T) {
 	if got := host.types(ctx, explain.command).stdout; firstMissing(explain.shown[:1], got) != "" {
 		t.Errorf("%s: got\n%swant the columns %q", explain.command, got, explain.shown[0])
 	}
+
+	if example := testkit.Read(t, "examples/web.yaml"); jobFile != example {
+		t.Errorf("got the job file\n%swant that of the example:\n%s", jobFile, example)
+	}
+	host.must("cd && " + apply)
+	host.shows(ctx, "orch inspect web", `"LOG_LEVEL": ?"info"`)
 
 	// A process with the command line of another cluster's agent has to survive the kill.
 	const bystander = "orch join 127.0.0.1 --name n2 --data-dir /srv/orch-n2 --ports 7090"

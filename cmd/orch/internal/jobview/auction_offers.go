@@ -194,5 +194,8 @@ func mean(terms []api.Term) float64 {
 		sum += t.Value * t.Weight
 		weight += t.Weight
 	}
-	return sum / max(weight, 1)
+	if weight == 0 {
+		return 0
+	}
+	return sum / weight
 }
