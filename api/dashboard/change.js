@@ -131,8 +131,14 @@ function dataWarnings(job) {
   return effects.filter((d) => d.effect === 'other' || d.effect === 'barred').map((d) => d.detail + (d.hint ? ': ' + d.hint : ''));
 }
 
+/** Returns all warnings of a dry run, each once. @param {any} job @returns {string[]} */
+function warningsOf(job) {
+  const others = (job.warnings || []).filter((/** @type {any} */ w) => w.code !== 'other_data' && w.code !== 'data_barred');
+  return [...dataWarnings(job), ...others.map((/** @type {any} */ w) => (w.detail || w.code) + (w.hint ? ': ' + w.hint : ''))];
+}
+
 /** Says what a dry run has found. @param {any} job @returns {string[]} */
-function tellPlan(job) {
+function tellPlan(job, otherwise = ['Nothing changes.']) {
   const slots = job.plan?.slots || [], kept = slots.filter((/** @type {any} */ s) => s.action === 'keep').length;
   const told = slots.filter((/** @type {any} */ s) => s.action !== 'keep').map((/** @type {any} */ s) => {
     const to = s.node ? s.node_name || s.node : '', why = s.reason ? ': ' + s.reason : '';
@@ -141,9 +147,8 @@ function tellPlan(job) {
     if (s.action === 'create') return `${s.task} starts on ${to}`;
     return (s.from === s.node ? `${s.task} is replaced on ${to}` : `${s.task} moves from ${s.from_name} to ${to}`) + why;
   });
-  if (kept) told.push(told.length ? `${kept} of ${slots.length} unchanged` : 'Nothing changes.');
-  told.unshift(...dataWarnings(job).map((text) => 'Warning: ' + text));
-  return told.length ? told : ['Nothing changes.'];
+  if (kept && told.length) told.push(`${kept} of ${slots.length} unchanged`);
+  return [...warningsOf(job).map((text) => 'Warning: ' + text), ...told.length ? told : otherwise];
 }
 
 /**

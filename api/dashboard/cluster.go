@@ -21,7 +21,7 @@ type clusterView struct {
 	Incidents incidentList
 	Colours   jobColours
 	Search    string // the words that the jobs in Projects match
-	MaySubmit bool
+	Part      string // "jobs" or "nodes" if the view has only these
 
 	Only       string // the project to which the view is limited, or ""
 	Releases   []release
@@ -177,7 +177,7 @@ func (p *Page) cluster(ctx context.Context, r request) (view, error) {
 		Nodes:     columns(state.nodes, rows, usage, r.alerts),
 		Projects:  projects(f.Jobs, state.tasks, state.nodes, r.alerts, p.images(ctx), who),
 		Incidents: past.list(state.now.Add(-incidentShownFor), state.now, headlineIncidents, "", f),
-		Only:      f.Project, Colours: f.colours, Search: r.Get("q"), MaySubmit: who.maySubmit(),
+		Only:      f.Project, Colours: f.colours, Search: r.Get("q"),
 	}
 	c.Canaries = p.canariesIn(ctx, c.Projects)
 	c.Projects = search(c.Projects, c.Search)
@@ -198,6 +198,27 @@ func (p *Page) cluster(ctx context.Context, r request) (view, error) {
 	return view{
 		Title: cmp.Or(c.Only, "Cluster"), Tab: "cluster", Name: "cluster.html", Data: c, Filter: f, IsGrowing: c.Incidents.isGrowing(),
 	}, nil
+}
+
+func (p *Page) jobList(ctx context.Context, r request) (view, error) {
+	return p.clusterPart(ctx, r, "jobs", "Jobs")
+}
+
+func (p *Page) nodeList(ctx context.Context, r request) (view, error) {
+	return p.clusterPart(ctx, r, "nodes", "Nodes")
+}
+
+// clusterPart makes a view with one section of the cluster's view, which alerts and incidents cannot push down.
+func (p *Page) clusterPart(ctx context.Context, r request, part, title string) (view, error) {
+	v, err := p.cluster(ctx, r)
+	if err != nil {
+		return v, err
+	}
+
+	c := v.Data.(clusterView)
+	c.Part = part
+	v.Filter.View = part
+	return view{Title: title, Tab: part, Name: v.Name, Data: c, Filter: v.Filter}, nil
 }
 
 // search returns the projects with only those jobs that match all words of a query.

@@ -1,11 +1,13 @@
 package dashboard_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/dashboard"
+	"github.com/exitae337/orchestergo/api/dashboard/lanes"
 )
 
 func TestChips(t *testing.T) {
@@ -24,6 +26,28 @@ func TestSearch(t *testing.T) {
 	for query, want := range map[string]int{"": 20, "SERVICE-1": 11, "app:1+running+-7": 1, "stopped": 0, "%22%3E%3Cscript%3E": 0} {
 		if got := strings.Count(viewOf(t, p, reader, "?q="+query), `id="job-service-`); got != want {
 			t.Errorf("?q=%s: got %d jobs, want %d", query, got, want)
+		}
+	}
+}
+
+func TestJobsAndNodesAreAtTheTop(t *testing.T) {
+	for _, query := range []string{"", "?job=shop-db", "?node=n2", "?volumes", "?alerts"} {
+		shows(t, crashing(), query, `href="?jobs"`, `href="?nodes"`, `href="?run"`, "</header>")
+	}
+	shows(t, large{}, "", `id="map"`, `id="jobs"`, `class="graphs"`)
+	shows(t, crashing(), "?jobs&project=shop", `name="jobs"`, "Jobs</h1>", `name="jobs"`, `id="job-shop-db"`)
+	lacks(t, crashing(), "?jobs", `class="alerts"`, `id="map"`)
+	shows(t, crashing(), "?nodes", "Nodes</h1>", ">n2</a>")
+	lacks(t, crashing(), "?nodes", `class="alerts"`, `id="jobs"`)
+}
+
+// Red is the strongest component of red, orange, pink, brown and yellow.
+func TestNoJobHasTheColourOfAFault(t *testing.T) {
+	for _, colour := range lanes.Colours {
+		var red, green, blue int
+		_, err := fmt.Sscanf(colour, "#%02x%02x%02x", &red, &green, &blue)
+		if got, limit := red, max(green, blue)*4/5; got > limit || err != nil {
+			t.Errorf("%s: got red %d, %v, want at most %d", colour, got, err, limit)
 		}
 	}
 }

@@ -24,7 +24,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/internal/redact"
 )
 
 //go:embed *.html *.css *.js
@@ -37,7 +36,7 @@ var (
 	// Style is the style sheet of the dashboard.
 	Style  = read("style.css") + colourRules()
 	script = read("page.js") + read("change.js") + read("rollback.js") + read("shell.js") + read("logs.js") +
-		read("graphs.js") + read("submit.js")
+		read("graphs.js") + read("submit.js") + read("edit.js")
 
 	templates = template.Must(template.New("").Funcs(functions).ParseFS(files, "*.html"))
 	policy    = "default-src 'none'; connect-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; " +
@@ -92,6 +91,8 @@ type view struct {
 	Project string
 	// MayRead says that the viewer may read the logs of Project.
 	MayRead bool
+	// MaySubmit says that the viewer may create jobs.
+	MaySubmit bool
 	// Alerts is how many there are, or 0 if that is not known.
 	Alerts int
 	// IsGrowing says that the view changes every second, even without an event.
@@ -118,14 +119,13 @@ var views = []struct {
 	{"job", (*Page).job}, {"task", (*Page).task}, {"node", (*Page).node}, {"logs", (*Page).logs}, {"events", (*Page).events},
 	{"volume", (*Page).volume}, {"volumes", (*Page).volumes}, {"alerts", (*Page).alerts},
 	{"spec", (*Page).spec}, {"release", (*Page).release}, {"requests", (*Page).requests}, {"run", (*Page).submit},
+	{"edit", (*Page).edit}, {"jobs", (*Page).jobList}, {"nodes", (*Page).nodeList},
 }
 
 // Serve answers a request with a view or, if the request has HeaderPart, with the part of it that changes.
 func (p *Page) Serve(w http.ResponseWriter, r *http.Request) {
 	who := api.CallerOf(r.Context())
-	reader := redact.NewReader(context.WithoutCancel(r.Context()), p.service, who, p.HashKey) // others may wait for the same part
-	reader.KeepValues = true                                                                  // see [beyond]
-	r = r.WithContext(context.WithValue(r.Context(), readerKey{}, reader))
+	r = r.WithContext(p.withReader(r.Context()))
 
 	if r.URL.Query().Has("save") {
 		p.save(w, r)
@@ -171,6 +171,7 @@ func (p *Page) render(ctx context.Context, q url.Values) part {
 		v.Project = v.Filter.Project
 	}
 	v.MayRead = viewerOf(ctx).mayRead(inProject(v.Project))
+	v.MaySubmit = viewerOf(ctx).maySubmit()
 
 	nodes, _ := p.service.Nodes(ctx) // the header does without them
 	v.Self = self(nodes)

@@ -88,7 +88,7 @@ func (p *Page) job(ctx context.Context, r request) (view, error) {
 		own.Ports = slices.DeleteFunc(slices.Clone(own.Ports), api.Port.Ingress)
 		t.Use, t.Links = j.Uses.of[own.Attempt], taskPorts(own, nodes)
 	}
-	return view{Title: name, Tab: "cluster", Name: "job.html", Data: j}, nil
+	return view{Title: name, Tab: "jobs", Name: "job.html", Data: j}, nil
 }
 
 // nodeView shows one node.
@@ -128,5 +128,5 @@ func (p *Page) node(ctx context.Context, r request) (view, error) {
 	for i := range n.Tasks {
 		n.Tasks[i].Use = n.Uses.of[n.Tasks[i].Task.Attempt]
 	}
-	return view{Title: node.Name, Tab: "cluster", Name: "node.html", Data: n}, err
+	return view{Title: node.Name, Tab: "nodes", Name: "node.html", Data: n}, err
 }

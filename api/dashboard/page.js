@@ -107,6 +107,7 @@ function show(html) {
   const before = new Map();
   for (const e of calm ? [] : have.querySelectorAll('[data-moves]')) before.set(e.id, [e.parentElement, e.getBoundingClientRect()]);
   const kept = have.querySelector('[data-keep]'), keep = want.querySelector('[data-keep]');
+  if (!keep && isEditing()) return; // an error, or the removal of the job, must not take the text away
   if (kept && kept.getAttribute('data-keep') !== keep?.getAttribute('data-keep')) kept.remove();
   aimPorts(want);
   merge(have, want);
@@ -119,6 +120,7 @@ function show(html) {
   for (const e of have.querySelectorAll('input[data-live]')) if (e !== document.activeElement) /** @type {HTMLInputElement} */ (e).value = e.getAttribute('value') || '';
   const box = $('lines');
   if (box && box.dataset.of !== log.of && box === log.box) follow(); // there is a new job
+  restoreDraft();
   tellTimes();
 }
 
@@ -391,6 +393,7 @@ async function signIn() {
 function signedOut() {
   session.now = null;
   if ($('page')?.hasAttribute('data-signin')) return;
+  if (isEditing()) return say('The session has expired. Run orch ui again, and then save your edit in this tab.');
   sessionStorage.setItem('orch-signed-out', 'true');
   location.reload();
 }

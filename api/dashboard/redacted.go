@@ -3,10 +3,18 @@ package dashboard
 import (
 	"context"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/internal/redact"
 )
 
 type readerKey struct{}
+
+// withReader returns a context in which results are redacted for its caller.
+func (p *Page) withReader(ctx context.Context) context.Context {
+	reader := redact.NewReader(context.WithoutCancel(ctx), p.service, api.CallerOf(ctx), p.HashKey) // others may wait for the same part
+	reader.KeepValues = true                                                                        // see [beyond]
+	return context.WithValue(ctx, readerKey{}, reader)
+}
 
 // readerOf returns who gets the page. Unlike the viewer, it stays the same for a saved report.
 func readerOf(ctx context.Context) *redact.Reader { return ctx.Value(readerKey{}).(*redact.Reader) }

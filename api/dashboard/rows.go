@@ -96,20 +96,26 @@ func (j jobRow) Class() string {
 	return "ok"
 }
 
-// Word returns the state of the job as the dashboard words it.
+// Word returns the state of the job. A job whose tasks cannot start has the state that orch jobs prints, and is not called crashing.
 func (j jobRow) Word() string {
 	switch {
 	case j.Status == nil:
 		return ""
-	case !j.Idle() && j.Alerts.has(api.AlertTaskCrashing):
-		return "crashing"
+	case !j.Idle() && j.Status.Running > 0 && j.Alerts.has(api.AlertTaskCrashing):
+		return j.state() + ", crashing" // between two crashes, the state alone would hide the problem
 	case j.Silent > 0:
 		return count(j.Silent, "task") + " silent"
 	case j.IsDown, j.Status.State == api.JobDegraded && j.Status.Running == 0 && j.Type != api.BatchJob:
 		return string(j.Status.State) + ", none running"
 	case j.Status.State == api.JobUpdating && j.Update.Canary > 0:
 		return "canary"
-	case j.InProgress():
+	}
+	return j.state()
+}
+
+// state returns the word with which orch jobs begins the job's status.
+func (j jobRow) state() string {
+	if j.InProgress() {
 		return "in progress"
 	}
 	return string(j.Status.State)
@@ -179,7 +185,10 @@ func newTaskRow(story api.TaskStory, alerts alertList) taskRow {
 	case t.Unknown != "":
 		row.Class, row.Word = "wait", "unknown"
 	case t.State.Live() && crashes(t, alerts):
-		row.Class, row.Word = "bad", "crashing"
+		row.Class = "bad"
+		if t.State == api.Running || t.StartedAt != nil { // a task that has never started has not crashed
+			row.Word = "crashing"
+		}
 	case t.State == api.Running && t.Health == "unhealthy":
 		row.Class, row.Word = "bad", t.Health
 	case t.State == api.Running && t.Health == "starting":

@@ -57,23 +57,27 @@ var items = map[string]struct {
 func specification(j api.Job, who api.Token) []section {
 	defaults := api.NewJob()
 	defaults.Name = j.Name
-	return sections(beyond(j, defaults, who, ""))
+	return sections(beyond(j, who.Show(j), defaults, ""))
 }
 
 // differences returns the lines that only one of two specifications has. A line whose value is hidden is there if the value differs.
 func differences(from, to api.Job, who api.Token) []section {
-	lines := slices.Concat(beyond(from, to, who, "−"), beyond(to, from, who, "+"))
+	return sectionsByKey(slices.Concat(beyond(from, who.Show(from), to, "−"), beyond(to, who.Show(to), from, "+")))
+}
+
+// sectionsByKey is like [sections], and puts the old and the new line of a setting together.
+func sectionsByKey(lines []line) []section {
 	slices.SortStableFunc(lines, func(a, b line) int { return cmp.Compare(a.Key, b.Key) })
 	return sections(lines)
 }
 
-// beyond returns the settings of j that other lacks, as the holder of a token may see them.
-func beyond(j, other api.Job, who api.Token, sign string) (lines []line) {
+// beyond returns the settings of j that other lacks, with the values of visible. That is j with some values hidden.
+func beyond(j, visible, other api.Job, sign string) (lines []line) {
 	common := map[setting]bool{}
 	for _, s := range settingsOf(other) {
 		common[s] = true
 	}
-	shown := settingsOf(who.Show(j)) // it hides values, and drops no line
+	shown := settingsOf(visible)
 	for i, s := range settingsOf(j) {
 		if !common[s] {
 			lines = append(lines, line{shown[i], sign})

@@ -11,8 +11,8 @@ import (
 
 // The page has to open at once over a phone or a tunnel, and to stay simple.
 const (
-	maxBytes  = 130_000
-	maxZipped = 40_000
+	maxBytes  = 145_000
+	maxZipped = 44_000
 )
 
 func TestSize(t *testing.T) {

@@ -22,5 +22,5 @@ func (p *Page) submit(ctx context.Context, r request) (view, error) {
 		MaySubmit: who.maySubmit(), MayUseProcess: who.MayUse(api.Job{Driver: "process"}) == nil,
 		Projects: who.Projects, Project: r.Get("project"), Defaults: api.NewJob(),
 	}
-	return view{Title: "Run a job", Tab: "cluster", Name: "submit.html", Data: form}, nil
+	return view{Title: "Run a job", Tab: "jobs", Name: "submit.html", Data: form}, nil
 }

@@ -90,43 +90,53 @@ function bidTable({ auction, slots }) {
   return scroller;
 }
 
-/** Returns the elements that show the result of a dry run. @param {any} job */
-function previewOf(job) {
+/** Returns the elements that show the result of a dry run. @param {any} job @param {boolean} isNew */
+function previewOf(job, isNew) {
   const placements = document.createElement('ul');
-  const told = job.plan.slots?.length ? tellPlan(job) : ['No task would start now.'];
-  placements.append(...told.map((line) => element('li', line)));
+  const told = tellPlan(job, [job.plan.slots?.length ? 'No task is replaced.' : 'No task would start now.']);
+  const warned = warningsOf(job).length; // the warnings come first
+  placements.append(...told.map((line, i) => element('li', line, i < warned ? 'wait' : '')));
 
   const parts = [element('h2', 'Placement'), placements];
   if (job.plan.unresolved) parts.push(element('p', 'Cannot look up the image: ' + job.plan.unresolved, 'wait note'));
   if (job.plan.auction) {
     const note = 'A score is the weighted mean of the terms, for the node\'s first task. Nothing is reserved, so the real auction may differ.';
-    parts.unshift(element('h2', 'Bids'), bidTable(job.plan), element('p', note, 'dim note'));
+    parts.splice(isNew ? 0 : parts.length, 0, element('h2', 'Bids'), bidTable(job.plan), element('p', note, 'dim note'));
   }
   return parts;
 }
 
-/** Returns the job of the form as JSON. The node converts a pasted one. @param {HTMLFormElement} form */
-async function bodyOf(form) {
-  if (!form.file.value.trim()) return JSON.stringify(jobOf(form));
-  const answer = await ask(location.pathname, { method: 'POST', body: form.file.value, headers: { 'Orch-Part': 'true' } });
+/** Has the node read a job in YAML or JSON. @param {string} text */
+async function convert(text, query = '') {
+  const answer = await ask(location.pathname + query, { method: 'POST', body: text, headers: { 'Orch-Part': 'true' } });
   if (!answer.ok) throw new Error(await fault(answer));
-  return answer.text();
+  return answer;
 }
 
-/** Submits a job, and returns the node's version of it. @param {string} body */
+/** Returns the warnings in the headers of a response. @param {Response} answer @returns {any[]} */
+const warningsIn = (answer) => JSON.parse(`[${answer.headers.get('Orch-Request-Warning') || ''}]`);
+
+/** Returns the job in the response to a write. With older members, only the headers have its warnings. @param {Response} answer */
+const jobIn = async (answer) => ({ warnings: warningsIn(answer), ...await answer.json() });
+
+const jobHeaders = { 'Content-Type': 'application/json', 'Orch-Format': '6' };
+
+/** Submits a job, and returns the node's version of it. If the name is taken, it is the error's cause. @param {string} body */
 async function postJob(body, query = '', more = {}) {
-  const headers = { 'Content-Type': 'application/json', 'Orch-Format': '6', ...more };
-  const answer = await ask('v1/jobs' + query, { method: 'POST', body, headers });
-  if (!answer.ok) throw new Error(await fault(answer));
-  return answer.json();
+  const answer = await ask('v1/jobs' + query, { method: 'POST', body, headers: { ...jobHeaders, ...more } });
+  if (answer.ok) return jobIn(answer);
+
+  const problem = await answer.clone().json().catch(() => ({}));
+  if (problem.code !== 'job_exists') throw new Error(await fault(answer));
+  const { name } = JSON.parse(body);
+  throw new Error(`A job named ${name} already exists. Choose another name, or `, { cause: name });
 }
 
-/** Reports whether to run the job of a dry run. The user decides if it would not get its newest data. @param {any} job */
-async function confirmData(job) {
-  const warnings = dataWarnings(job).map((text) => element('p', text));
-  if (!warnings.length) return true;
+/** Reports whether to continue with a write. The user decides if it has risks. @param {string} title @param {string} button @param {string[]} risks */
+async function confirmRisks(title, button, risks) {
+  if (!risks.length) return true;
 
-  const { box, form } = openDialog(`Run ${job.name} without its newest data?`, 'Run anyway', ...warnings);
+  const { box, form } = openDialog(title, button, ...risks.map((text) => element('p', text)));
   form.method = 'dialog';
   return new Promise((decide) => {
     form.onsubmit = () => decide(true);
@@ -161,23 +171,38 @@ addEventListener('submit', async (e) => {
   const isDry = e.submitter?.getAttribute('value') !== 'run', mine = edits;
   form.setAttribute('aria-busy', 'true');
   problem.textContent = '';
+  const pasted = form.file.value.trim() && form.file.value;
   let isSent = false;
   try {
+    const converted = pasted && await convert(pasted);
+    const body = converted ? await converted.text() : JSON.stringify(jobOf(form));
+
     // The check before a run needs no registry.
-    const body = await bodyOf(form);
     const planned = await postJob(body, '?dry_run=true', isDry ? {} : { 'Orch-Digest': 'keep' });
-    if (!isDry && await confirmData(planned)) {
+    if (/:\s*"\(hidden\)"/.test(body)) throw new Error('A new job has no stored values. Replace each (hidden) with the value.');
+    if (converted) planned.warnings.unshift(...warningsIn(converted));
+
+    if (!isDry && await confirmRisks(`Run ${planned.name}?`, 'Run anyway', warningsOf(planned))) {
       isSent = true;
       const job = await postJob(body);
       say(job.durability ? `Created ${job.name}, but too few nodes have stored it yet.` : `Created ${job.name}.`);
       go('?job=' + encodeURIComponent(job.name));
     } else if (mine === edits) {
-      preview.replaceChildren(...previewOf(planned));
+      preview.replaceChildren(...previewOf(planned, true));
       preview.scrollIntoView({ block: 'nearest' });
     }
   } catch (error) {
     const isUnknown = isSent && error instanceof TypeError;
     problem.textContent = messageOf(error) + (isUnknown ? ' The job may have been created.' : '');
+
+    const taken = error instanceof Error && error.cause;
+    if (typeof taken === 'string') {
+      problem.append(Object.assign(element('a', 'edit ' + taken), { href: '?edit=' + taken }), '.');
+      if (pasted && mine === edits) {
+        drafts.set(taken, { text: pasted });
+        go('?edit=' + taken);
+      }
+    }
   }
   form.removeAttribute('aria-busy');
 });

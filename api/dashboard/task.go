@@ -86,7 +86,7 @@ func (p *Page) task(ctx context.Context, q request) (view, error) {
 	}
 	asking.Wait()
 	t.Use = t.Uses.of[t.Task.Attempt]
-	return view{Title: id, Tab: "cluster", Name: "task.html", Data: t}, nil
+	return view{Title: id, Tab: "jobs", Name: "task.html", Data: t}, nil
 }
 
 // newAuction puts the node that won the task first, then the other bids, and the refusals last.

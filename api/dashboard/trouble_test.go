@@ -197,9 +197,21 @@ func TestAlertLinks(t *testing.T) {
 
 func TestCrashingIsNotGreen(t *testing.T) {
 	shows(t, newShop(), "", `class="chip ok"`, `"state ok">running`)
-	shows(t, crashing(), "", `class="chip bad"`, `"state bad">crashing`)
+	shows(t, crashing(), "", `class="chip bad"`, `"state bad">running, crashing`)
 	for _, query := range []string{"?job=shop-db", "?task=shop-db.0", "?node=n2"} {
 		shows(t, crashing(), query, `"state bad">crashing`)
+	}
+}
+
+func TestJobThatCannotStartHasItsOwnState(t *testing.T) {
+	for _, state := range []api.JobState{api.JobFailed, api.JobPending} {
+		s := crashing()
+		s.job.Status = &api.Status{State: state, Wanted: 1}
+		s.task.Task.State = api.Pulling
+		for _, query := range []string{"", "?job=shop-db"} {
+			shows(t, s, query, `"state bad">`+string(state)+"<")
+			lacks(t, s, query, "crashing<")
+		}
 	}
 }
 

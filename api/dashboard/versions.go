@@ -177,5 +177,5 @@ func (p *Page) spec(ctx context.Context, r request) (view, error) {
 		s.Changes = differences(s.Before.Spec, s.Spec, reader)
 	}
 	s.WayBack = differences(job, s.Spec, reader)
-	return view{Title: job.Name + ", version " + s.Number(), Tab: "cluster", Name: "spec.html", Data: s}, nil
+	return view{Title: job.Name + ", version " + s.Number(), Tab: "jobs", Name: "spec.html", Data: s}, nil
 }

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"encoding/json"
 	"errors"
 	"net/http"
 	"strings"
@@ -20,7 +21,8 @@ func isPaste(r *http.Request) bool {
 }
 
 // convertPasted responds with a pasted job as JSON, which the dashboard then submits like any other client.
-func convertPasted(w http.ResponseWriter, r *http.Request, who api.Token) error {
+// For the editor of an existing job, it responds with a [dashboard.Review].
+func (s *Server) convertPasted(w http.ResponseWriter, r *http.Request, who api.Token) error {
 	if who.Role == api.ReadRole {
 		return who.Refuse("running jobs")
 	}
@@ -38,10 +40,27 @@ func convertPasted(w http.ResponseWriter, r *http.Request, who api.Token) error 
 	}
 
 	// The API sees only JSON, so errors that have a line in the YAML are reported here.
-	job := api.NewJob()
-	err = file.Locate(DecodeJob(file.JSON, &job))
+	job, isEdit := api.NewJob(), r.URL.Query().Has("edit")
+	job.Name = r.URL.Query().Get("edit")
+	err = DecodeJob(file.JSON, &job)
+
+	var review dashboard.Review
+	if isEdit && err == nil {
+		var given struct{ Copies *int }
+		_ = json.Unmarshal(file.JSON, &given) // DecodeJob has accepted it
+		review, err = s.page.Review(r, job, given.Copies != nil)
+	}
+
+	err = file.Locate(err)
 	if _, hasLine := errors.AsType[*yamltext.Error](err); hasLine {
 		return api.Errorf(api.BadRequest, "cannot read the job: %s", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
-	return writeText(w, string(file.JSON))
+
+	if !isEdit {
+		return writeText(w, string(file.JSON))
+	}
+	if err != nil {
+		return err
+	}
+	return writeBody(w, mediaJSON, http.StatusOK, review) // a second redaction would change the job that the script writes
 }

@@ -175,7 +175,7 @@ func (s *Server) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	}
 	if isPaste(r) {
 		w.route, record.isHarmless = getIndex.path, true
-		if err := convertPasted(w, r, who.Token); err != nil {
+		if err := s.convertPasted(w, r, who.Token); err != nil {
 			s.refuse(w, r, err)
 		}
 		return

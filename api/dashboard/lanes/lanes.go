@@ -15,10 +15,10 @@ import (
 	"unicode"
 )
 
-// Colours tell tasks or jobs apart. None is red, which stands for failures.
+// Colours tell tasks or jobs apart. All are between green and violet, because red and orange stand for faults, and the pale shading
+// of a fault looks like pink, brown or yellow.
 var Colours = []string{
-	"#4e8fd9", "#f2992e", "#3fb5a3", "#a678d6", "#6fb24a", "#e583b9",
-	"#d9bf30", "#a67c5b", "#56c2e6", "#6b6fd7", "#9aa53a", "#8496a8",
+	"#3d7fe0", "#7cbf3f", "#9468e0", "#2fbfae", "#8496a8", "#23874f", "#56c2f0", "#5050c8", "#1c7f94",
 }
 
 // The layout, in pixels.
