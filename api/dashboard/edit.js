@@ -72,6 +72,9 @@ async function previewEdit(form, preview) {
 
   const planned = await putJob(name, review, '?dry_run=true');
   planned.warnings.unshift(...warningsIn(answer));
+  if (planned.plan.action === 'replace' && !planned.schedule && !planned.warnings.some((/** @type {any} */ w) => w.code === 'work_repeated')) {
+    planned.warnings.push({ detail: 'saving starts a new run of all tasks, even if the job is stopped or complete' });
+  }
   preview.append(...previewOf(planned, false));
   return { review, risks: [...warningsOf(planned), ...tellPlan({ plan: { slots: planned.plan.slots.filter(isUnplaced) } }, [])] };
 }
@@ -106,12 +109,11 @@ addEventListener('submit', async (e) => {
       say(job.durability ? `Saved ${name}, but too few nodes have stored it yet.` : `Saved ${name}.`);
       go('?job=' + name);
     }
-    preview.scrollIntoView({ block: 'nearest' });
   } catch (error) {
     const isUnknown = isSent && error instanceof TypeError;
     problem.textContent = messageOf(error) + (isUnknown ? ' The job may have been saved.' : '');
-    problem.scrollIntoView({ block: 'nearest' });
   }
+  for (const result of [preview, problem]) result.scrollIntoView({ block: 'nearest' });
   form.file.readOnly = false;
   form.removeAttribute('aria-busy');
 });

@@ -2,6 +2,7 @@ package rest_test
 
 import (
 	"encoding/json"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -108,6 +109,40 @@ func TestSessionsWithoutToken(t *testing.T) {
 		res, _ := ask(t, request(t, "POST", srv.URL+"/v1/jobs/none/stop", "", "Origin", "https://orch.example", "Authorization", auth))
 		if res.StatusCode != want {
 			t.Errorf("with %q: %s, want %d", auth, res.Status, want)
+		}
+	}
+}
+
+func TestEditedJobIsReviewed(t *testing.T) {
+	f := newFake()
+	job := api.NewJob()
+	job.Name, job.Image = "web", "nginx"
+	job.Env = map[string]string{"A": "unhealthy: still here"} // a message with these words would be redacted
+	job.Labels = map[string]string{api.LabelProject: "shop"}
+	f.put(job)
+	stored, err := f.Job(t.Context(), "web")
+	testkit.Must(t, err)
+	srv := serve(t, f, func(cfg *rest.Config) {
+		cfg.Tokens = func(string) (api.Token, bool) {
+			return api.Token{Name: "ci", Role: api.DeployRole, Projects: []string{"shop"}}, true
+		}
+	})
+
+	for text, want := range map[string]string{
+		"image: nginx:1.27\nenv: {A: (hidden)}": `\"A\":\"unhealthy: still here\"},\"replicas\":1`,
+		"image: nginx\nenv:\n  B: (hidden)":     "line 3: env/B: has no stored value",
+		"image: nginx\nname: other":             "line 2: name: must stay web",
+		"image: nginx\nreplicas: -1":            "line 2: replicas: ",
+		`{"image": "nginx",}`:                   "is not JSON",
+	} {
+		url := srv.URL + "/?edit=web&etag=" + stored.ETag
+		res, err := srv.Client().Do(request(t, "POST", url, text, "Orch-Part", "true", "Authorization", "Bearer "+api.TokenPrefix+"CI"))
+		testkit.Must(t, err)
+		got, err := io.ReadAll(res.Body)
+		testkit.Must(t, err)
+		testkit.Must(t, res.Body.Close())
+		if !strings.Contains(string(got), want) {
+			t.Errorf("%q: got %s, want %s", text, got, want)
 		}
 	}
 }

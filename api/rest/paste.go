@@ -12,9 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/api/yamltext"
 )
 
-// maxPasted limits a pasted job, in bytes. Parsing YAML takes far more memory than its text.
-const maxPasted = 64 << 10
-
 // isPaste reports whether r has a job that was pasted into the dashboard's form. Such requests are not part of the API.
 func isPaste(r *http.Request) bool {
 	return r.URL.Path == "/" && r.Method == http.MethodPost && r.Header.Get(dashboard.HeaderPart) != ""
@@ -30,8 +27,8 @@ func (s *Server) convertPasted(w http.ResponseWriter, r *http.Request, who api.T
 	if err != nil {
 		return err
 	}
-	if len(text) > maxPasted {
-		return api.Errorf(api.TooLarge, "a pasted job is limited to %s", api.Bytes(maxPasted)).WithHint("use orch run -f FILE")
+	if len(text) > maxYAML {
+		return api.Errorf(api.TooLarge, "a pasted job is limited to %s", api.Bytes(maxYAML)).WithHint("use orch apply -f FILE")
 	}
 
 	file, err := jobfile.Parse(text)
@@ -56,6 +53,7 @@ func (s *Server) convertPasted(w http.ResponseWriter, r *http.Request, who api.T
 		return api.Errorf(api.BadRequest, "cannot read the job: %s", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 
+	setWarnings(w, file.LiteralVariables())
 	if !isEdit {
 		return writeText(w, string(file.JSON))
 	}

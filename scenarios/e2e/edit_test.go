@@ -65,9 +65,10 @@ func TestEdit(t *testing.T) {
 
 	// A pasted job whose name is taken gets the same preview.
 	tab.click("#run")
-	tab.fill("#new-job [name=file]", "name: web\ndriver: process\ncommand: [sleep, 2000]\n")
+	tab.fill("#new-job [name=file]", "name: web\ndriver: process\ncommand: [sleep, 2000]\nenv:\n  KEY: ${KEY}\n")
 	tab.click("[value=run]")
 	tab.reads("#edit-job + #preview", "+ sleep 2000")
+	tab.reads("#preview .wait", "${KEY}")
 	tab.click("[data-do=discard]")
-	tab.await(`editor()?.file.value.includes('VERSION: "1.10"')`)
+	tab.await(`editor()?.file.value.includes("VERSION: (hidden)")`)
 }

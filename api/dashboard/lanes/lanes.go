@@ -18,7 +18,7 @@ import (
 // Colours tell tasks or jobs apart. All are between green and violet, because red and orange stand for faults, and the pale shading
 // of a fault looks like pink, brown or yellow.
 var Colours = []string{
-	"#3d7fe0", "#7cbf3f", "#9468e0", "#2fbfae", "#8496a8", "#23874f", "#56c2f0", "#5050c8", "#1c7f94",
+	"#2fbfae", "#5050c8", "#23874f", "#56c2f0", "#8496a8", "#3d7fe0", "#1c7f94", "#7cbf3f", "#9468e0",
 }
 
 // The layout, in pixels.
