@@ -67,7 +67,10 @@ async function previewEdit(form, preview) {
   const answer = await convert(form.file.value, `${location.search}&etag=${encodeURIComponent(form.dataset.etag || '')}`);
   const review = await answer.json();
   preview.innerHTML = review.html; // it comes from a template
-  if (review.conflict) throw new Error(`${name} has changed since you opened it, so nothing was saved. Your text is kept.`);
+  if (review.conflict) {
+    keepDraft(form); // so that even an unchanged text can be discarded
+    throw new Error(`${name} has changed since you opened it, so nothing was saved. Your text is kept.`);
+  }
   if (!review.job) return;
 
   const planned = await putJob(name, review, '?dry_run=true');
