@@ -49,5 +49,8 @@ const (
 	WarnNoCanary       WarningCode = "no_canary"       // an update with canaries replaces every task
 )
 
-// WarnLiteralVariable is the warning that a job in YAML has a value with ${NAME}, which is not expanded.
-const WarnLiteralVariable WarningCode = "literal_variable"
+// Warnings about values that are stored as they are written.
+const (
+	WarnLiteralVariable WarningCode = "literal_variable" // a job in YAML has a value with ${NAME}, which is not expanded
+	WarnHiddenValue     WarningCode = "hidden_value"     // a variable or volume option gets the placeholder [Hidden] as its value
+)

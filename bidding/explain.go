@@ -21,6 +21,9 @@ func (a *Auction) explainUnplaced(refusals []NodeRefusal) string {
 	if a.lot.DriverMissing {
 		return explainMissingDriver(a.lot.Call.Job.Driver)
 	}
+	if a.lot.DriverUnseen && a.lot.Call.Job.Driver == "docker" {
+		return a.groupReasons(refusals, a.notAsked()) + "; " + adviceWithoutDocker
+	}
 
 	// Separate the nodes that lack capacity from those with other reasons.
 	var full []fullNode
@@ -65,9 +68,11 @@ func explainMissingDriver(driver string) string {
 	if driver != "docker" {
 		return "no node has the driver " + driver + " (orch start --drivers)"
 	}
-	return "no node has the driver docker: add a node with Docker (in a lab: orch lab up --driver docker), " +
-		"or run a command instead of an image: orch run --driver process COMMAND"
+	return "no node has the driver docker: " + adviceWithoutDocker
 }
+
+const adviceWithoutDocker = "add a node with Docker (in a lab: orch lab up --driver docker), " +
+	"or run a command instead of an image: orch run --driver process COMMAND"
 
 // isCapacityRefusal reports whether a bidder of known size refused for lack of CPU or memory.
 func (a *Auction) isCapacityRefusal(refusal NodeRefusal) bool {

@@ -20,6 +20,7 @@ type Lot struct {
 	NodeCount      int            // how many nodes there are in all
 	NodeStarting   bool           // a node cannot be asked yet, because it is starting
 	DriverMissing  bool           // no node can be asked, because none has the job's driver
+	DriverUnseen   bool           // likewise, but nodes that are down may have got the driver since their last report
 	Reason         string         // why the slots are to be placed, for display
 	Auctioneer     api.NodeID
 	AuctioneerName string

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
@@ -165,6 +166,9 @@ func counterpart[T any](stored []T, i int, matches func(T) bool) (found T) {
 	return found
 }
 
+// damagedPlaceholder matches what is left of [api.Hidden] after a stray key.
+var damagedPlaceholder = regexp.MustCompile(`(?i)\(hidden|hidden\)`)
+
 // completeEdit returns a job in which the values of the current version replace each [api.Hidden].
 func completeEdit(job, current api.Job, namesCopies bool) (api.Job, error) {
 	invalid := api.Errorf(api.Invalid, "the job is not valid")
@@ -181,13 +185,16 @@ func completeEdit(job, current api.Job, namesCopies bool) (api.Job, error) {
 	reveal := func(field string, values, stored map[string]string) map[string]string {
 		values = maps.Clone(values)
 		for _, key := range slices.Sorted(maps.Keys(values)) {
-			if values[key] != api.Hidden {
-				continue
-			}
-			if value, ok := stored[key]; ok {
+			at := field + "/" + api.PointerToken(key)
+			value, isStored := stored[key]
+			switch typed := values[key]; {
+			case typed == api.Hidden && isStored:
 				values[key] = value
-			} else {
-				refuse(field+"/"+api.PointerToken(key), "has no stored value to keep. Replace %s with the value", api.Hidden)
+			case typed == api.Hidden:
+				refuse(at, `has no stored value to keep, since its name, hook or volume has changed. Replace %s with the value, `+
+					`which "Show values" reveals on the page "Specification"`, api.Hidden)
+			case isStored && typed != value && damagedPlaceholder.MatchString(typed):
+				refuse(at, "looks like a mistyped %s. Write exactly that to keep the value, or replace all of it", api.Hidden)
 			}
 		}
 		return values
@@ -195,8 +202,19 @@ func completeEdit(job, current api.Job, namesCopies bool) (api.Job, error) {
 	revealHooks := func(field string, hooks, stored []api.Hook) []api.Hook {
 		hooks = slices.Clone(hooks)
 		for i, hook := range hooks {
-			old := counterpart(stored, i, func(h api.Hook) bool { return slices.Equal(h.Command, hook.Command) })
-			if old.Command == nil && len(hooks) == 1 && len(stored) == 1 {
+			// Hooks with the same command are told apart only by their order, which a deletion makes ambiguous.
+			differs := func(h api.Hook) bool { return !slices.Equal(h.Command, hook.Command) }
+			alike := slices.DeleteFunc(slices.Clone(stored), differs)
+			edited := slices.DeleteFunc(slices.Clone(hooks), differs)
+			position := len(slices.DeleteFunc(slices.Clone(hooks[:i]), differs))
+
+			var old api.Hook
+			switch {
+			case len(alike) == len(edited):
+				old = alike[position]
+			case len(alike) == 1:
+				old = alike[0]
+			case len(hooks) == 1 && len(stored) == 1:
 				old = stored[0] // the command of the only hook was edited
 			}
 			hooks[i].Env = reveal(fmt.Sprintf("%s/%d/env", field, i), hook.Env, old.Env)

@@ -154,11 +154,12 @@ func TestReview(t *testing.T) {
 			edits: []string{"first", "second", "second", "first"},
 			want:  func(j *api.Job) { j.PreStop[0], j.PreStop[1] = j.PreStop[1], j.PreStop[0] },
 		},
-		"a renamed variable": {edits: []string{"PASSWORD", "SECRET"}, fault: "env/SECRET: has no stored value"},
-		"an unknown hook":    {edits: []string{"first", "third"}, fault: "pre_stop/0/env/TOKEN: has no stored value"},
-		"another name":       {edits: []string{"name: shop-db", "name: db"}, fault: "cannot be renamed"},
-		"omitted copies":     {edits: []string{"copies: 2", ""}, fault: "write copies: 2"},
-		"an invalid value":   {edits: []string{"replicas: 1", "replicas: -1"}, fault: "replicas: "},
+		"a renamed variable":    {edits: []string{"PASSWORD", "SECRET"}, fault: "env/SECRET: has no stored value"},
+		"an unknown hook":       {edits: []string{"first", "third"}, fault: "pre_stop/0/env/TOKEN: has no stored value"},
+		"a damaged placeholder": {edits: []string{"PASSWORD: (hidden)", "PASSWORD: (hidden)x"}, fault: "env/PASSWORD: looks like a mistyped"},
+		"another name":          {edits: []string{"name: shop-db", "name: db"}, fault: "cannot be renamed"},
+		"omitted copies":        {edits: []string{"copies: 2", ""}, fault: "write copies: 2"},
+		"an invalid value":      {edits: []string{"replicas: 1", "replicas: -1"}, fault: "replicas: "},
 	} {
 		e, want := newEditable(), newEditable().job
 		e.job.Copies, want.Copies = 2, 2
@@ -178,6 +179,23 @@ func TestReview(t *testing.T) {
 		if len(got.Differs(want)) > 0 || review.KeepDigest != (want.Digest != "") || strings.Contains(string(review.HTML), "hunter") {
 			t.Errorf("%s: got %+v, want %+v and a preview without hidden values", name, review, want)
 		}
+	}
+}
+
+func TestReviewOfHooksWithOneCommand(t *testing.T) {
+	e := newEditable()
+	e.job.PreStop[1].Command = e.job.PreStop[0].Command
+	text := e.text(t, "")
+
+	review, err := e.review(t, owner, text)
+	if err != nil || review.Job != "" {
+		t.Errorf("unchanged: got %q and %v, want no change", review.Job, err)
+	}
+
+	const hook = "  - command: [first]\n    env:\n      TOKEN: (hidden)\n"
+	_, err = e.review(t, owner, strings.Replace(text, hook, "", 1))
+	if want := "pre_stop/0/env/TOKEN: has no stored value"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("without one of the hooks: got %v, want %q", err, want)
 	}
 }
 

@@ -74,7 +74,14 @@ func ParseAll(text []byte) ([]File, error) {
 		if err != nil {
 			return nil, err
 		}
-		files = append(files, file)
+
+		holdsOnlyAnchors := string(file.JSON) == "{}" && hasAnchor(root)
+		if !holdsOnlyAnchors {
+			files = append(files, file)
+		}
+	}
+	if len(files) == 0 {
+		return nil, errors.New("the file has no job")
 	}
 	return files, nil
 }

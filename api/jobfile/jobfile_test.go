@@ -118,6 +118,9 @@ func TestParseAll(t *testing.T) {
 	if want := []string{`2 {"name":"a","env":{"A":"b"}}`, `7 {"name":"b","env":{"A":"b"}}`}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
+	if files, err := jobfile.ParseAll([]byte("x-env: &e {A: b}\n---\nenv: *e")); err != nil || len(files) != 1 {
+		t.Errorf("after a document of anchors: got %d jobs and %v, want 1", len(files), err)
+	}
 	if _, err := jobfile.Parse([]byte(text)); !errors.Is(err, jobfile.ErrSeveralDocuments) {
 		t.Errorf("got %v from Parse, want ErrSeveralDocuments", err)
 	}
@@ -128,9 +131,11 @@ func TestLiteralVariables(t *testing.T) {
 		"env: {PW: 'a${DB_PASSWORD}b', B: c}":                    "env/PW",
 		"image: 'app:${TAG:-1}'\nvolumes: [{source: '${D}'}]":    "image volumes/0/source",
 		`{"env": {"command": "${A}"}}`:                           "env/command",
-		"command: [sh, -c, 'echo ${A}']\nentrypoint: ['${A}']":   "",
-		"healthcheck: {test: ['${A}']}":                          "",
-		"pre_stop: [{command: ['${A}']}]":                        "",
+		"command: [/bin/sh, -ec, 'echo ${A}']":                   "",
+		"command: ['echo ${A}']\nentrypoint: [bash, -c]":         "",
+		"healthcheck: {test: [CMD-SHELL, 'test ${A}']}":          "",
+		"pre_stop: [{command: [sh, -c, '${A}']}]":                "",
+		"command: [redis-server, --requirepass, '${PW}']":        "command/2",
 		"env: {HASH: $2y$10$abc, A: $B, LOG: '${sys:user.dir}'}": "",
 	} {
 		file, err := jobfile.Parse([]byte(text))

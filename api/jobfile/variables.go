@@ -14,8 +14,11 @@ import (
 // variable matches ${NAME}, also with one of Compose's modifiers, as in ${NAME:-default}.
 var variable = regexp.MustCompile(`\$\{([A-Za-z_]\w{0,79})(:?[-?+][^}]*)?\}`)
 
-// commandFields have commands, in which a variable is usually meant for the task's shell.
+// commandFields have commands, in which a variable can be meant for the task's shell.
 var commandFields = []string{"command", "entrypoint", "healthcheck", "post_start", "pre_stop"}
+
+// shell matches the words of a command, as printed by fmt, that start a shell or pass it a script.
+var shell = regexp.MustCompile(`[\s\[/]((ba|a|da|k|z|fi|pw)?sh|CMD-SHELL|-[a-z]{0,3}c[a-z]?)[\s\]]`)
 
 // maxVariableWarnings keeps a generated file from filling the screen.
 const maxVariableWarnings = 10
@@ -49,7 +52,11 @@ func (f File) LiteralVariables() (warnings []api.Warning) {
 	var job map[string]any
 	_ = json.Unmarshal(f.JSON, &job) // the decoder reports malformed JSON
 	for _, field := range slices.Sorted(maps.Keys(job)) {
-		if !slices.Contains(commandFields, field) {
+		words := fmt.Sprint(job[field])
+		if field == "command" {
+			words += fmt.Sprint(job["entrypoint"])
+		}
+		if !slices.Contains(commandFields, field) || !shell.MatchString(words) {
 			visit(job[field], api.PointerToken(field))
 		}
 	}

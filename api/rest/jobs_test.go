@@ -26,6 +26,7 @@ func TestDashboardConvertsYAML(t *testing.T) {
 		want              string
 	}{
 		{"CI", "/", "env: {VERSION: 1.10}", 200, `{"env":{"VERSION":"1.10"}}`},
+		{"CI", "/", `[{"name":"web"}]`, 200, `{"name":"web"}`},
 		{"CI", "/", "services: {web: {image: nginx}}", 400, "orch deploy"},
 		{"CI", "/", "name: " + strings.Repeat("a", 64<<10), 413, "64KiB"},
 		{"READ", "/", "name: web", 403, "viewer"},
@@ -36,7 +37,7 @@ func TestDashboardConvertsYAML(t *testing.T) {
 		got, err := io.ReadAll(res.Body)
 		testkit.Must(t, err)
 		testkit.Must(t, res.Body.Close())
-		if res.StatusCode != c.status || !strings.Contains(string(got), c.want) {
+		if res.StatusCode != c.status || !strings.Contains(string(got), c.want) || got[0] == '[' {
 			t.Errorf("%.40q: got %d %s, want %d with %q", c.body, res.StatusCode, got, c.status, c.want)
 		}
 	}

@@ -31,6 +31,12 @@ func (s *Server) convertPasted(w http.ResponseWriter, r *http.Request, who api.T
 		return api.Errorf(api.TooLarge, "a pasted job is limited to %s", api.Bytes(maxYAML)).WithHint("use orch apply -f FILE")
 	}
 
+	// orch inspect prints a job in a list.
+	var list []json.RawMessage
+	if json.Unmarshal(text, &list) == nil && len(list) == 1 {
+		text = list[0]
+	}
+
 	file, err := jobfile.Parse(text)
 	if err != nil {
 		return api.Errorf(api.BadRequest, "cannot read the job: %s", err)

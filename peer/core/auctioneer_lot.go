@@ -153,8 +153,14 @@ func (au *Auctioneer) emptyLot(w *world.World, job *record.Job, auction action.A
 	mayHaveDriver := func(node api.NotAsked) bool {
 		return !w.WhyCannotRun(w.Node(node.Node), job).Is(reason.DriverMissing)
 	}
+	hasHadDriver := func(notAsked api.NotAsked) bool {
+		node := w.Node(notAsked.Node)
+		_, isLost := node.LostDrivers[job.Spec.Driver]
+		return isLost || node.HasDriver(job.Spec.Driver) || len(node.Drivers) == 0
+	}
 	if len(lot.Candidates) == 0 && len(lot.NotAsked) > 0 && !lot.NodeStarting {
 		lot.DriverMissing = !slices.ContainsFunc(lot.NotAsked, mayHaveDriver)
+		lot.DriverUnseen = !slices.ContainsFunc(lot.NotAsked, hasHadDriver)
 	}
 	return lot
 }

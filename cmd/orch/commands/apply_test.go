@@ -136,6 +136,9 @@ func TestApplyOfAnUnchangedFile(t *testing.T) {
 
 		withoutCopies := strings.Replace(files["data"], "copies: 1", "", 1)
 		r.changesNothing(withoutCopies, "data")
+		r.apply(withoutCopies+"copy_every: 30s", "", exit.Done, "ignoring copy_every")
+		r.apply(withoutCopies+"failover_after: 5m", "", exit.Done, "failover_after: 2m0s -> 5m0s")
+		r.apply(withoutCopies+"failover_after: 2m", "", exit.Done, "failover_after: 5m0s -> 2m0s")
 		r.apply(withoutCopies+"copies: 0", "", exit.Done, "copies: removed (1)", "will lose 1 of its copies")
 		r.apply("name: data\nimage: app:1", "", exit.Done, "warning: data.0 no longer uses volume data")
 	})
@@ -164,6 +167,28 @@ func TestApplyOfCanariesTypesAndFailures(t *testing.T) {
 			r.apply("name: bad\nimage: bad", "", exit.Failed)
 			r.apply("name: big\nimage: app:1\nresources: {cpus: 500}", "", exit.Waiting)
 		}
+	})
+}
+
+func TestApplyOfAFailedUpdateAgain(t *testing.T) {
+	withJobFile(t, peertest.Options{Nodes: 2}, func(t *testing.T, r *applyRig) {
+		const paused = "replicas: 3\nupdate: {failure_action: pause}\n"
+		r.apply(webFile+paused, "", exit.Done)
+		r.apply("name: web\nimage: bad\n"+paused, "", exit.Failed, "To undo: orch rollback web 1\n")
+		r.apply("name: web\nimage: bad\n"+paused, "", exit.Failed, "To undo: orch rollback web\n")
+		r.orch("rollback web", exit.Done)
+		r.shows("web", "{{.Image}}", "app:1")
+	})
+}
+
+func TestApplyWarnsOfProjectsAndSecrets(t *testing.T) {
+	withJobFile(t, peertest.Options{Nodes: 1}, func(t *testing.T, r *applyRig) {
+		r.apply(webFile+"secrets: [{secret: key}]", "--dry-run", exit.Done, `the secret "key" does not exist`)
+		r.apply(webFile+"labels: {orch.project: shop}", "", exit.Done)
+		r.apply(webFile, "--dry-run", exit.Done, "web leaves project shop", "labels: {orch.project: shop}")
+
+		r.orch("update -l orch.origin=example.com/shop web", exit.Done)
+		r.orch("run -f "+clitest.Save(t, webFile), exit.Refused, "edit its Compose file")
 	})
 }
 

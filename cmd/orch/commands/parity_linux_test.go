@@ -192,6 +192,12 @@ var parityCases = map[string]parityCase{
 		request: `PUT /v1/jobs/shop-web {"image":"app:1","secrets":[{"secret":"key"}]}`,
 		status:  201, warning: api.WarnSecretMissing, finding: `secret "key" does not exist`,
 	},
+	"placeholder as a value": {
+		setup:   []string{"run --name web -e PW=secret app:1"},
+		command: "apply <<< {name: web, image: 'app:1', env: {PW: (hidden)}}", exit: exit.Usage,
+		request: `PUT /v1/jobs/web {"image":"app:1","env":{"PW":"(hidden)"}}`,
+		warning: api.WarnHiddenValue, finding: "the placeholder (hidden)",
+	},
 	"job of another project": {
 		setup:   []string{"run --project blog --name shop-web app:1"},
 		command: shopWithOneService, exit: exit.Refused,

@@ -126,6 +126,43 @@ func (w Write) missingSecrets() (warnings []api.Warning) {
 	return warnings
 }
 
+// HintHidden is the advice for a job with [HiddenValues].
+const HintHidden = "fill in the value, or save the job again with a token that may change it"
+
+// HiddenValues returns the names of the variables and volume options whose value is [api.Hidden]. Such a job was read with a token that
+// may not see them.
+func HiddenValues(job api.Job) (names []string) {
+	values := []map[string]string{job.Env}
+	for _, hook := range slices.Concat(job.PostStart, job.PreStop) {
+		values = append(values, hook.Env)
+	}
+	for _, volume := range job.Volumes {
+		values = append(values, volume.Options)
+	}
+
+	for _, byName := range values {
+		for name, value := range byName {
+			if value == api.Hidden {
+				names = append(names, name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// placeholders warns if the write stores the placeholder for a hidden value as the value itself.
+func (w Write) placeholders() (warnings []api.Warning) {
+	before := HiddenValues(*w.oldSpec())
+	for _, name := range HiddenValues(w.Next.Spec) {
+		if _, wasSo := slices.BinarySearch(before, name); !wasSo {
+			detail := fmt.Sprintf("the value of %s becomes the placeholder %s", name, api.Hidden)
+			warnings = append(warnings, one(api.WarnHiddenValue, name, detail, HintHidden)...)
+		}
+	}
+	return warnings
+}
+
 // skippedCanaries warns if an update asks for canaries, but leaves no task on the earlier version.
 func (w Write) skippedCanaries() []api.Warning {
 	if w.Old == nil || w.Sent == nil || w.Sent.Update.Canary == 0 || w.Next.Lifecycle().Batch {

@@ -43,6 +43,7 @@ var checks = []func(Write) []api.Warning{
 	Write.openCluster,
 	Write.missingNetwork,
 	Write.missingSecrets,
+	Write.placeholders,
 	Write.skippedCanaries,
 	Write.repeatedWork,
 	Write.blockedStep,

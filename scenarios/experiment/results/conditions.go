@@ -67,8 +67,8 @@ func explain(names []string) string {
 // Conditions returns a line that says which faults and profiles the result has measured.
 func (r *Result) Conditions() string { return conditionsOf(r.Runs...).String() }
 
-// Mismatches returns the warnings for a comparison of two results: if their faults, profiles or rules differ, if runs lack values, and if
-// faults hit nothing.
+// Mismatches returns the warnings for a comparison of two results: if their faults, profiles, weights or rules differ, if runs lack
+// values, and if faults hit nothing.
 func Mismatches(a, b *Result) []string {
 	first, second := conditionsOf(a.Runs...), conditionsOf(b.Runs...)
 
@@ -89,6 +89,10 @@ func Mismatches(a, b *Result) []string {
 		warnings = append(warnings, fmt.Sprintf("The measuring rules differ: A is from orch %s, B from orch %s.", a.Version, b.Version))
 	}
 
+	if inA, inB := a.weights(), b.weights(); inA != inB {
+		warnings = append(warnings, fmt.Sprintf("The weights differ: A has %s, B has %s.", inA, inB))
+	}
+
 	for _, sentence := range a.caveats() {
 		warnings = append(warnings, "A: "+sentence)
 	}
@@ -96,6 +100,15 @@ func Mismatches(a, b *Result) []string {
 		warnings = append(warnings, "B: "+sentence)
 	}
 	return warnings
+}
+
+// weights lists the weights of the score in the result's cases.
+func (r *Result) weights() string {
+	all := map[string]bool{}
+	for _, c := range r.File.Cases() {
+		all[cmp.Or(c.Weights, "default")] = true
+	}
+	return cmp.Or(strings.Join(slices.Sorted(maps.Keys(all)), " and "), "default")
 }
 
 // caveats returns the sentences about one result that the reader of a comparison needs.

@@ -27,6 +27,18 @@ func runsOf(name string, times ...float64) (all []results.Run) {
 	return all
 }
 
+func TestComparisonNamesOtherWeights(t *testing.T) {
+	usual, _ := resultOf(t, "measure: [repaired]", runsOf("", 1)...)
+	other, _ := resultOf(t, "measure: [repaired]\nweights: fit=3", runsOf("", 1)...)
+
+	if got, want := results.Mismatches(usual, other), "The weights differ: A has default, B has fit=3."; !slices.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if got := results.Mismatches(other, other); len(got) > 0 {
+		t.Errorf("for the same weights: got %q, want no warning", got)
+	}
+}
+
 func TestFaultsThatHitNothing(t *testing.T) {
 	r, dir := resultOf(t, "measure: [repaired]", runsOf("", 0, 2, 0)...)
 	if got := r.Figures()[0]; got.Median != 0 || got.Runs != 3 {

@@ -146,6 +146,11 @@ func TestWarningOfDuplicateNodeNames(t *testing.T) {
 			if strings.Contains(got.Err, warning) != tt.want {
 				t.Errorf("%s: got\n%swant the warning: %t", tt.name, got.Transcript(), tt.want)
 			}
+
+			const ambiguous = "the name vps1 stands for both the unreachable node Hc81LmPq and the live node 8Qm3vT4k"
+			if want := second.Status == api.NodeFailed; strings.Contains(got.Err, ambiguous) != want {
+				t.Errorf("%s: got\n%swant a warning of the unreachable node: %t", tt.name, got.Transcript(), want)
+			}
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package jobops
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -12,6 +13,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 	"github.com/exitae337/orchestergo/peer/core/warnings"
 )
+
+// hintComposeService ends the hint for a job whose name belongs to a Compose service.
+const hintComposeService = "or to change the service, edit its Compose file and run: orch deploy"
 
 // An applyPlan is what orch apply is going to do to one job.
 type applyPlan struct {
@@ -88,7 +92,7 @@ func (p *applyPlan) readStored(ctx context.Context, c console.Client) error {
 		return err
 	case exists && old.Labels[api.LabelOrigin] != "":
 		return api.Errorf(api.JobExists, "the job is a service of a Compose project, deployed from %s", old.Labels[api.LabelOrigin]).
-			WithHint("choose another name; or to change the service, edit its Compose file and run: orch deploy")
+			WithHint("choose another name; %s", hintComposeService)
 	case p.Job.Labels[api.LabelOrigin] != "":
 		return api.Errorf(api.Invalid, "the label %s is reserved for the services of a Compose project", api.LabelOrigin).
 			WithHint("remove the label from the file")
@@ -98,7 +102,9 @@ func (p *applyPlan) readStored(ctx context.Context, c console.Client) error {
 	p.Old = old
 	p.options.IfMatch = old.ETag
 
+	failoverAfter := p.Job.FailoverAfter
 	if !p.NamesCopies && jobspec.KeepCopies(&p.Job, old) {
+		p.Job.FailoverAfter = cmp.Or(failoverAfter, p.Job.FailoverAfter) // the file may shorten it
 		noteKeptCopies(p.report(), old, 0)
 	}
 	if err := p.dropOtherImagesDigest(ctx, c); err != nil {
@@ -220,18 +226,21 @@ func (a *applier) checkIngressPorts(p *applyPlan) error {
 	return nil
 }
 
-// warnOfEffects warns of what an update does beyond the listed changes.
+// warnOfEffects warns of what a write does beyond the listed changes.
 func (p *applyPlan) warnOfEffects() {
+	report := p.report()
+	for _, warning := range p.planned.Warnings {
+		if warning.Code == api.WarnSecretMissing || warning.Code == api.WarnNoCanary {
+			preview.Warn(report, []api.Warning{warning})
+		}
+	}
 	if p.isNew() {
 		return
 	}
-	report := p.report()
-	WarnOfStartingOver(report, p.Old, p.planned)
 
-	for _, warning := range p.planned.Warnings {
-		if slices.Contains([]api.WarningCode{api.WarnProjectChanged, api.WarnNoCanary}, warning.Code) {
-			preview.Warn(report, []api.Warning{warning})
-		}
+	WarnOfStartingOver(report, p.Old, p.planned)
+	if project := p.Old.Project(); project != p.Job.Project() && project != "" {
+		report.Warnf("%s leaves project %s. To keep it there, add to the file: labels: {%s: %[2]s}", p.Job.Name, project, api.LabelProject)
 	}
 	if p.Old.Update.Canary > 0 && p.Job.Update.Canary == 0 {
 		report.Warnf("%s is paused at the canary, but the file sets no update.canary: all tasks get the file's version", p.Job.Name)

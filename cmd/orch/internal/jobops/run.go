@@ -3,6 +3,7 @@ package jobops
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"time"
 
@@ -205,17 +206,20 @@ func (r *Run) warnOfSecondWriters(w api.Written) {
 }
 
 func (r *Run) nameTaken(err error, job api.Job) error {
+	if taken, ok := errors.AsType[*api.Error](err); ok && taken.Current != nil && taken.Current.Labels[api.LabelOrigin] != "" {
+		return jobview.NameTaken(err, r.Session.Env.Now(), "choose another --name; "+hintComposeService)
+	}
 	if hint := r.Spec.ApplyHint(job); hint != "" {
 		return jobview.NameTaken(err, r.Session.Env.Now(), "choose another --name; or "+hint)
 	}
 
-	image := ""
+	program := " -- COMMAND"
 	if job.Image != "" {
-		image = " --image " + job.Image
+		program = " --image " + job.Image
 	}
 	return jobview.NameTaken(err, r.Session.Env.Now(),
 		fmt.Sprintf("choose another --name; or to update the existing job, run: orch update %s%s; to remove it, run: orch rm %s",
-			job.Name, image, job.Name))
+			job.Name, program, job.Name))
 }
 
 // plan does orch run --dry-run: it prints where the tasks of job would run, and returns exit code 5 if one would find no node.

@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
+	"github.com/exitae337/orchestergo/peer/core/warnings"
 )
 
 // readOnlyFields are the JSON names of the fields that the cluster sets, and that [rest.DecodeJob] skips.
@@ -108,6 +109,13 @@ func (d document) warnings(used ...string) (lines []string) {
 	if len(ignored) > 0 {
 		lines = append(lines, fmt.Sprintf("%s: ignoring read-only fields: %s", d.place, strings.Join(ignored, ", ")))
 	}
+
+	copies, _ := fields["copies"].(float64)
+	for _, name := range []string{"copy_every", "max_pause"} {
+		if fields[name] != nil && copies == 0 {
+			lines = append(lines, fmt.Sprintf("%s: ignoring %s, which needs the field copies in the same file", d.place, name))
+		}
+	}
 	return lines
 }
 
@@ -122,25 +130,14 @@ func (d document) missingImage(job api.Job) error {
 
 // checkHidden returns an error if job was saved with a token that may not read all its values.
 func (d document) checkHidden(job api.Job) error {
-	values := []map[string]string{job.Env}
-	for _, hook := range slices.Concat(job.PostStart, job.PreStop) {
-		values = append(values, hook.Env)
+	names := warnings.HiddenValues(job)
+	if len(names) == 0 {
+		return nil
 	}
-	for _, volume := range job.Volumes {
-		values = append(values, volume.Options)
+	return &exit.UsageError{
+		Text: fmt.Sprintf("%s: the value of %s is the placeholder %s", d.place, names[0], api.Hidden),
+		Hint: warnings.HintHidden,
 	}
-
-	for _, m := range values {
-		for _, key := range slices.Sorted(maps.Keys(m)) {
-			if m[key] == api.Hidden {
-				return &exit.UsageError{
-					Text: fmt.Sprintf("%s: the value of %s is the placeholder %s", d.place, key, api.Hidden),
-					Hint: "fill in the value, or save the job again with a token that may change it",
-				}
-			}
-		}
-	}
-	return nil
 }
 
 // A FileJob is a valid job from a file of orch apply.

@@ -112,7 +112,8 @@ func resultOf(ctx context.Context, env *console.Env, arg, which string) (string,
 
 func printDifferences(env *console.Env, o output.Options, all []results.Difference) error {
 	if len(all) == 0 {
-		return exit.Usagef("cannot compare the results: no measurement was taken with the same settings in both; run both scenarios with the same --nodes")
+		return exit.Usagef("cannot compare the results: no measurement was taken with the same settings in both; " +
+			"run both scenarios with the same --nodes, and the same lists of values, such as weights")
 	}
 	median := func(head, key string, get func(results.Difference) results.Number) output.Column[results.Difference] {
 		return output.Column[results.Difference]{Head: head, Key: key,

@@ -187,17 +187,24 @@ func (j *Job) endInterrupted() {
 func (j *Job) endFailed(s Status) {
 	name := j.Name
 	isUpdate := len(s.Old) > 0 && !j.Retried
+
+	// A command that has written nothing was waiting for an earlier update, so the current version is not the one to return to.
+	undo := "orch rollback " + name
+	if j.Before != s.Job.Generation {
+		undo += fmt.Sprintf(" %d", j.Before)
+	}
+
 	switch {
 	case !s.Job.Once() && s.Job.Over():
 		j.end(s, "The job will not be retried. See: orch logs %s · To retry: orch restart %s · To remove: orch rm %s", name, name, name)
 	case s.Job.Once():
 		j.end(s, "The job's tasks run at most once. See: orch logs %s · To rerun all: orch restart %s · To remove: orch rm %s", name, name, name)
 	case isUpdate && !s.oldServe():
-		j.end(s, "No old task is running; the new tasks will be retried. See: orch logs %s · orch explain %s · To undo: orch rollback %s %d",
-			name, name, name, j.Before)
+		j.end(s, "No old task is running; the new tasks will be retried. See: orch logs %s · orch explain %s · To undo: %s",
+			name, name, undo)
 	case isUpdate:
-		j.end(s, "Old tasks keep running; the new tasks will be retried. See: orch logs %s · orch explain %s · To undo: orch rollback %s %d",
-			name, name, name, j.Before)
+		j.end(s, "Old tasks keep running; the new tasks will be retried. See: orch logs %s · orch explain %s · To undo: %s",
+			name, name, undo)
 	default:
 		j.end(s, "The job will be retried. See: orch logs %s · orch explain %s · To remove: orch rm %s", name, name, name)
 	}
