@@ -120,7 +120,7 @@ func TestUnchangedTextChangesNothing(t *testing.T) {
 
 // With an older format, an edit could not remove the newest fields.
 func TestScriptSendsTheNewestFormat(t *testing.T) {
-	if want := fmt.Sprintf("'Orch-Format': '%d'", record.Format); !strings.Contains(string(testkit.Read(t, "submit.js")), want) {
+	if want := fmt.Sprintf("'Orch-Format': '%d'", record.Format); !strings.Contains(testkit.Read(t, "submit.js"), want) {
 		t.Errorf("submit.js lacks %s", want)
 	}
 }

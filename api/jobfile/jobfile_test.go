@@ -135,6 +135,9 @@ func TestLiteralVariables(t *testing.T) {
 		"command: ['echo ${A}']\nentrypoint: [bash, -c]":         "",
 		"healthcheck: {test: [CMD-SHELL, 'test ${A}']}":          "",
 		"pre_stop: [{command: [sh, -c, '${A}']}]":                "",
+		"command: [-c, 'echo ${A}']":                             "",
+		"command: [postgres, -c, 'port=${A}']":                   "command/2",
+		"command: [sh, run.sh, '${A}']":                          "command/2",
 		"command: [redis-server, --requirepass, '${PW}']":        "command/2",
 		"env: {HASH: $2y$10$abc, A: $B, LOG: '${sys:user.dir}'}": "",
 	} {

@@ -17,8 +17,9 @@ var variable = regexp.MustCompile(`\$\{([A-Za-z_]\w{0,79})(:?[-?+][^}]*)?\}`)
 // commandFields have commands, in which a variable can be meant for the task's shell.
 var commandFields = []string{"command", "entrypoint", "healthcheck", "post_start", "pre_stop"}
 
-// shell matches the words of a command, as printed by fmt, that start a shell or pass it a script.
-var shell = regexp.MustCompile(`[\s\[/]((ba|a|da|k|z|fi|pw)?sh|CMD-SHELL|-[a-z]{0,3}c[a-z]?)[\s\]]`)
+// script matches a command, as printed by fmt, that passes a script to a shell. A command that starts with -c is for an image whose
+// entrypoint is a shell.
+var script = regexp.MustCompile(`^\[-c |CMD-SHELL|[\s\[/](ba|a|da|k|z|fi)?sh\b.*[\s\[]-[a-z]*c[a-z]*[\s\]]`)
 
 // maxVariableWarnings keeps a generated file from filling the screen.
 const maxVariableWarnings = 10
@@ -53,10 +54,10 @@ func (f File) LiteralVariables() (warnings []api.Warning) {
 	_ = json.Unmarshal(f.JSON, &job) // the decoder reports malformed JSON
 	for _, field := range slices.Sorted(maps.Keys(job)) {
 		words := fmt.Sprint(job[field])
-		if field == "command" {
-			words += fmt.Sprint(job["entrypoint"])
+		if entrypoint := job["entrypoint"]; field == "command" && entrypoint != nil {
+			words = fmt.Sprint(entrypoint) + words
 		}
-		if !slices.Contains(commandFields, field) || !shell.MatchString(words) {
+		if !slices.Contains(commandFields, field) || !script.MatchString(words) {
 			visit(job[field], api.PointerToken(field))
 		}
 	}

@@ -175,8 +175,9 @@ func TestApplyOfAFailedUpdateAgain(t *testing.T) {
 		const paused = "replicas: 3\nupdate: {failure_action: pause}\n"
 		r.apply(webFile+paused, "", exit.Done)
 		r.apply("name: web\nimage: bad\n"+paused, "", exit.Failed, "To undo: orch rollback web 1\n")
-		r.apply("name: web\nimage: bad\n"+paused, "", exit.Failed, "To undo: orch rollback web\n")
-		r.orch("rollback web", exit.Done)
+		r.apply("name: web\nimage: bad\n"+paused, "", exit.Failed, "To undo: orch rollback web 1\n")
+		r.apply("name: web\nimage: bad\nuser: www\n"+paused, "", exit.Failed, "To undo: orch rollback web 1\n")
+		r.orch("rollback web 1", exit.Done)
 		r.shows("web", "{{.Image}}", "app:1")
 	})
 }

@@ -106,7 +106,8 @@ func Mismatches(a, b *Result) []string {
 func (r *Result) weights() string {
 	all := map[string]bool{}
 	for _, c := range r.File.Cases() {
-		all[cmp.Or(c.Weights, "default")] = true
+		terms := slices.Sorted(strings.SplitSeq(c.Weights, ","))
+		all[cmp.Or(strings.Join(terms, ","), "default")] = true
 	}
 	return cmp.Or(strings.Join(slices.Sorted(maps.Keys(all)), " and "), "default")
 }

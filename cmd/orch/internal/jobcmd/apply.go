@@ -19,8 +19,8 @@ func NewApplyCommand(env *console.Env) *cobra.Command {
 		Use:   "apply [flags] -f FILE...",
 		Short: "Create or update the jobs in a file",
 		Long: `Creates the jobs that are missing, updates those that differ from the file, and waits for their tasks.
-Fields that the file omits are reset to their defaults, except for copies and the pinned image.
-An unchanged file changes nothing. For a Compose file, use orch deploy.
+Fields that the file omits are reset to their defaults, except for the pinned image, and copies
+with its settings. An unchanged file changes nothing. For a Compose file, use orch deploy.
 
 Details:
 A file is YAML with one job per document, or JSON with one job or a list, as orch inspect prints it.

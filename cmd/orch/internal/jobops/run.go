@@ -206,11 +206,20 @@ func (r *Run) warnOfSecondWriters(w api.Written) {
 }
 
 func (r *Run) nameTaken(err error, job api.Job) error {
-	if taken, ok := errors.AsType[*api.Error](err); ok && taken.Current != nil && taken.Current.Labels[api.LabelOrigin] != "" {
+	current := job
+	if taken, ok := errors.AsType[*api.Error](err); ok && taken.Current != nil {
+		current = *taken.Current
+	}
+
+	if current.Labels[api.LabelOrigin] != "" {
 		return jobview.NameTaken(err, r.Session.Env.Now(), "choose another --name; "+hintComposeService)
 	}
 	if hint := r.Spec.ApplyHint(job); hint != "" {
 		return jobview.NameTaken(err, r.Session.Env.Now(), "choose another --name; or "+hint)
+	}
+
+	if current.Driver != job.Driver { // orch update cannot change the driver
+		return jobview.NameTaken(err, r.Session.Env.Now(), "choose another --name; or to remove the existing job, run: orch rm "+job.Name)
 	}
 
 	program := " -- COMMAND"

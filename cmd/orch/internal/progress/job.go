@@ -131,7 +131,7 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 		j.end(s, "%s", adviseBlocked(name, s.Tasks))
 		return exit.Status(exit.Waiting)
 	case Failed:
-		j.endFailed(s)
+		j.endFailed(ctx, s)
 		return exit.Status(exit.Failed)
 	case RolledBack:
 		j.end(s, "Rolled back to the previous version: %s. See: orch logs %s · orch history %s", s.Job.RolledBack.Reason, name, name)
@@ -184,16 +184,9 @@ func (j *Job) endInterrupted() {
 }
 
 // endFailed ends the wait for a job whose tasks fail, and says what becomes of it.
-func (j *Job) endFailed(s Status) {
+func (j *Job) endFailed(ctx context.Context, s Status) {
 	name := j.Name
 	isUpdate := len(s.Old) > 0 && !j.Retried
-
-	// A command that has written nothing was waiting for an earlier update, so the current version is not the one to return to.
-	undo := "orch rollback " + name
-	if j.Before != s.Job.Generation {
-		undo += fmt.Sprintf(" %d", j.Before)
-	}
-
 	switch {
 	case !s.Job.Once() && s.Job.Over():
 		j.end(s, "The job will not be retried. See: orch logs %s · To retry: orch restart %s · To remove: orch rm %s", name, name, name)
@@ -201,10 +194,10 @@ func (j *Job) endFailed(s Status) {
 		j.end(s, "The job's tasks run at most once. See: orch logs %s · To rerun all: orch restart %s · To remove: orch rm %s", name, name, name)
 	case isUpdate && !s.oldServe():
 		j.end(s, "No old task is running; the new tasks will be retried. See: orch logs %s · orch explain %s · To undo: %s",
-			name, name, undo)
+			name, name, j.undoCommand(ctx, s))
 	case isUpdate:
 		j.end(s, "Old tasks keep running; the new tasks will be retried. See: orch logs %s · orch explain %s · To undo: %s",
-			name, name, undo)
+			name, name, j.undoCommand(ctx, s))
 	default:
 		j.end(s, "The job will be retried. See: orch logs %s · orch explain %s · To remove: orch rm %s", name, name, name)
 	}
@@ -304,4 +297,27 @@ func (j *Job) notePlacement(ctx context.Context, s Status) {
 	if len(parts) <= maxShown {
 		j.print("%s %s", j.Name, j.placement)
 	}
+}
+
+// undoCommand returns the command that undoes a failed update. The version before the command may have failed too, or be the current one
+// if nothing was written, so the version of the tasks that still run comes first.
+func (j *Job) undoCommand(ctx context.Context, s Status) string {
+	ctx, cancel := context.WithTimeout(ctx, Patience)
+	defer cancel()
+
+	history, _ := j.Service.History(ctx, j.Name) // without it, the version before the command is the best guess
+	for _, g := range history {
+		if g.Generation > j.Before || g.State == "void" {
+			continue
+		}
+		version, err := j.Service.Generation(ctx, j.Name, g.ETag)
+		if err == nil && s.Old[version.Template] && s.isServedBy(version.Template) {
+			return fmt.Sprintf("orch rollback %s %d", j.Name, g.Generation)
+		}
+	}
+
+	if j.Before == s.Job.Generation {
+		return "orch rollback " + j.Name
+	}
+	return fmt.Sprintf("orch rollback %s %d", j.Name, j.Before)
 }

@@ -3,6 +3,7 @@ package progress
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -209,8 +210,13 @@ func (s Status) open() []api.Task {
 
 // oldServe reports whether an instance that the update is to replace still runs.
 func (s Status) oldServe() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(s.Old)), s.isServedBy)
+}
+
+// isServedBy reports whether an instance with that template hash is running.
+func (s Status) isServedBy(hash string) bool {
 	return slices.ContainsFunc(s.Tasks, func(t api.Task) bool {
-		return t.State == api.Running && s.Old[t.TemplateHash] || t.Serving != nil && s.Old[t.Serving.TemplateHash]
+		return t.State == api.Running && t.TemplateHash == hash || t.Serving != nil && t.Serving.TemplateHash == hash
 	})
 }
 
