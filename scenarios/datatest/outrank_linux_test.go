@@ -46,3 +46,24 @@ func TestFailoverOutranksACopyThatWasRemovedAndMadeAgain(t *testing.T) {
 		y.do("orch move a.0 m1").want(0)
 	})
 }
+
+// A volume that orch did not create is never deleted, so its removal gets no confirmation from its node.
+func TestFailoverOutranksTheRemovalOfAnAdoptedCopy(t *testing.T) {
+	inYear(t, setup{machines: 3}, func(y *year) {
+		y.play(`
+			write m1 va
+			orch run --name a -v va:/va a:1
+			orch move a.0 m3
+			orch node cordon m2
+			orch update a -v va:/va -v vb:/vb --copies 1 ` + soon)
+		y.wantCopies("va", 1)
+		y.wantCopies("vb", 1)
+
+		y.do("isolate m3")
+		y.do("m3: orch volume rm va --node m1").want(0)
+		y.wantOn("a", y.named("m1"))
+		y.do("boot m3")
+		y.expect("the old primary is a copy", func() bool { return slices.Contains(y.copiesOf("va"), y.named("m3")) })
+		y.expect("va stays where its task runs", func() bool { return y.homeOf("va") == y.named("m1") })
+	})
+}

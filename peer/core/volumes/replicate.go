@@ -267,7 +267,9 @@ func (m *Manager) replicaRecord(name string, node *world.Node, now time.Time) (r
 // newReplicaIncarnation returns the incarnation for a new copy on an engine where the volume is absent or removed.
 func (m *Manager) newReplicaIncarnation(key record.VolumeKey, now time.Time) int64 {
 	old := m.index.Volume(key)
-	deletionUnconfirmed := old != nil && old.Replica && old.Incarnation != 0
+
+	// A volume that orch did not create never has an incarnation, so only the tombstone's writer shows whether its node knows of it.
+	deletionUnconfirmed := old != nil && old.Replica && (old.Incarnation != 0 || record.WriterID(old.Stamp) != old.Node)
 	if deletionUnconfirmed {
 		// The node may yet promote the removed copy. Stay low enough for [record.OverridingStamp] to win in that case.
 		return int64(old.Stamp.Major) + 1
