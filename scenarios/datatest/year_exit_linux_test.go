@@ -206,11 +206,12 @@ func (y *year) notRunning(c *call, j api.Job) string {
 	return ""
 }
 
-// mayBeDrained reports whether a wanted container of a job with data has run on a draining machine.
+// mayBeDrained reports whether a wanted container of a job with data has run on a draining or drained machine.
 // The drain can stop it right after the command has seen it run.
 func (y *year) mayBeDrained(c *call, j api.Job, wanted func(*container) bool) bool {
 	return len(j.Volumes) > 0 && slices.ContainsFunc(y.containers, func(o *container) bool {
-		return wanted(o) && c.nodeBefore(o.on.Name).Status == api.NodeDraining
+		status := c.nodeBefore(o.on.Name).Status
+		return wanted(o) && (status == api.NodeDraining || status == api.NodeDrained)
 	})
 }
 
