@@ -52,6 +52,14 @@ func (h *host) revives(l runtime.Labels) bool {
 	return begun || h.agent.isEarlier(k, l.Epoch)
 }
 
+// reusesSince reports whether, by the table, an attempt on this host with at least that epoch has taken over the container. A rollback
+// does so with the old instance, which keeps the epoch in its labels.
+func (h *host) reusesSince(c *runtime.Container, epoch uint64) bool {
+	l := c.Labels
+	rec := h.agent.core.Table.Slot(record.SlotKey{Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot})
+	return rec != nil && rec.Owner() == h.agent.id && rec.ReusedContainer == c.ID && rec.RunEpoch() >= epoch
+}
+
 // isEarlier reports whether, by this node's table, its instance with that epoch is the old one that still serves slot k.
 func (a *agent) isEarlier(k record.SlotKey, epoch uint64) bool {
 	rec := a.core.Table.Slot(k)

@@ -52,7 +52,7 @@ func (s *Sim) started(h *host, c *runtime.Container) {
 func (s *Sim) checkAttempt(h *host, c *runtime.Container) {
 	slot := slotOf(c.Labels)
 	key := string(c.Labels.Node) + " " + slot
-	if c.Labels.Epoch < s.last[key] && !h.revives(c.Labels) {
+	if c.Labels.Epoch < s.last[key] && !h.revives(c.Labels) && !h.reusesSince(c, s.last[key]) {
 		s.violate("epoch", "%s starts %s after epoch %d", h.name, c.Labels.Task(), s.last[key])
 	}
 	s.last[key] = max(s.last[key], c.Labels.Epoch)

@@ -28,6 +28,7 @@ func keeps(t *testing.T, p sim.Plan) sim.Result {
 func TestRareSeeds(t *testing.T) {
 	t.Parallel()
 	for name, seeds := range map[string][]uint64{
+		"all-kinds-of-jobs":             {57000019},
 		"all-tables-lost":               {1000005},
 		"connections-during-update":     {1000017, 1000027, 1000069},
 		"late-gossip":                   {2005},
