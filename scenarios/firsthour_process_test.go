@@ -70,7 +70,7 @@ func TestFirstHourOfAnOperator(t *testing.T) {
 	}
 	out = types(4, append([]string{"run", "--name", "web"}, sleep...)...)
 	says(t, "a name that is taken", out.Stderr, "error: cannot run web: the job already exists",
-		"hint: choose another --name; or to update the existing job, run: orch --api ", " update web;")
+		"hint: choose another --name; or to update the existing job, run: orch --api ", " update web -- COMMAND;")
 	types(0, "run", "--name", "fine", "--type", "batch", "--driver", "process", "--", "true")
 	types(6, "run", "--name", "wrong", "--type", "batch", "--restart", "no", "--driver", "process", "--", "false")
 	types(2, append([]string{"run", "--name", "web.1"}, sleep...)...)
