@@ -66,7 +66,9 @@ func TestReadme(t *testing.T) {
 	must(t, host.shell(ctx, join).Start())
 	host.prints(ctx, "orch nodes", 2, " ready ")
 	host.prints(ctx, "docker ps --filter label=orch.job=web", 2, "nginx:1.27")
-	host.prints(ctx, "docker ps --all --filter label=orch.job=web --filter status=exited", 1, "nginx:1.27")
+
+	// The killed node's container has exited. It is a second attempt, because the job file has replaced the first ones.
+	host.prints(ctx, "docker ps --all --filter 'name=orch-web-[01]-2-' --filter status=exited", 1, "nginx:1.27")
 
 	deployExamples(ctx, host)
 
