@@ -466,6 +466,7 @@ var commandsLeftOut = map[string]string{
 	"changes who may ask, and no job or volume":    "token*, api-token*",
 	"writes as the task itself does":               "exec, cp, compose exec, compose cp",
 	"needs a node that was away for days":          "recover",
+	"makes the writes of run and update":           "apply",
 }
 
 // drawnFields has, for fields of a job, the words of a step that set them.

@@ -76,12 +76,18 @@ func newAgent(h *host, boot string) *agent {
 		members: map[api.NodeID]*members.Member{}, wrong: map[api.NodeID]time.Duration{}, reviving: map[record.SlotKey]uint64{},
 	}
 	a.started, a.table = a.now(), gossip.NewTable(a.rules())
+
+	var weights bidding.Weights
+	if h.sim.bug.SpreadByScore {
+		weights = bidding.Weights{"siblings": 0}
+	}
+
 	a.core = core.New(core.Config{
 		ID: h.id, Boot: boot, ClusterID: "sim", Name: h.name, Capacity: h.room,
 		Drivers: []string{driverName}, Allow: api.Allowances(), MaxStarts: 4,
 		Started: a.now(), Fresh: h.index == 0 && h.boots == 1 || h.sim.bug.Unsettled, Settle: 10 * time.Second, Forget: h.sim.plan.forget,
 		Cluster: clusterView{a}, Random: h.sim.rng.Float64, NewID: h.sim.newID,
-		Log: quiet(), Zones: time.LoadLocation, ChecksMounts: h.sim.plan.checksMounts,
+		Log: quiet(), Zones: time.LoadLocation, ChecksMounts: h.sim.plan.checksMounts, Weights: weights,
 		Mismatch: func(what string) { h.sim.violate("incremental", "%s missed a change: %s", h.name, what) },
 	})
 	if h.sim.bug.Plant != nil {

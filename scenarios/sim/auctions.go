@@ -46,7 +46,6 @@ func (a *agent) beginAuction(of action.Auction) {
 	lot.Boot, lot.StopFirst = a.boot, lot.StopFirst && !a.sim.bug.SilenceMoves
 	if a.sim.bug.SpreadByScore {
 		lot.Call.Job.SpreadOver = ""
-		lot.Call.Weights = bidding.Weights{"siblings": 0}
 	}
 	au := &auction{Auction: bidding.NewAuction(lot, &a.seq), of: of, id: lot.ID}
 	a.auctions[lot.ID] = au
