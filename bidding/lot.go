@@ -20,7 +20,7 @@ type Lot struct {
 	NodeCount      int            // how many nodes there are in all
 	NodeStarting   bool           // a node cannot be asked yet, because it is starting
 	DriverMissing  bool           // no node can be asked, because none has the job's driver
-	DriverUnseen   bool           // likewise, but nodes that are down may have got the driver since their last report
+	DriverUnseen   bool           // no node has reported the job's driver, though one that is down may have it by now
 	Reason         string         // why the slots are to be placed, for display
 	Auctioneer     api.NodeID
 	AuctioneerName string
