@@ -30,7 +30,8 @@ func joinAt(ctx context.Context, t *testing.T, lab *lab.Lab, n *lab.Node, at, to
 func TestJoinARunningAgent(t *testing.T) {
 	parallel(t)
 	ctx, l := startLab(t, 1, lab.Config{})
-	_, alone := startLab(t, 1, lab.Config{})
+	secondName := func(string) []string { return []string{"--name", "n2"} } // orch join warns if both nodes are named n1
+	_, alone := startLab(t, 1, lab.Config{Flags: secondName})
 	first, n := l.Nodes()[0], alone.Nodes()[0]
 	token, err := l.TokenFile(ctx)
 	must(t, err)
