@@ -134,8 +134,10 @@ func (a *applier) restartIfNeeded(ctx context.Context, c console.Client, s *roll
 		return restartJob(ctx, c, job, watch.Retried)
 	}
 
-	// Template is a hash of the task settings. If it has changed, the cluster replaces the tasks without a restart.
-	if a.plan.recreates(s.Service) && job.Template == oldStatus.Job.Template {
+	// Template is a hash of the task settings. If it has changed, the cluster replaces the tasks without a restart, except for those that
+	// have it already. These are left over from before an unfinished update.
+	keepsTasks := job.Template == oldStatus.Job.Template || oldStatus.Templates()[job.Template]
+	if a.plan.recreates(s.Service) && keepsTasks {
 		return a.recreateTasks(ctx, c, s, written)
 	}
 	return written, nil

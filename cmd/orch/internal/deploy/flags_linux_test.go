@@ -1,6 +1,7 @@
 package deploy_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -85,6 +86,22 @@ func TestRecreateAtCanaries(t *testing.T) {
 		h.file(file, 2)
 		h.want("deploy", exit.Done, "is paused at the canary")
 		h.want("deploy --force-recreate", exit.Done, "shop-web was not recreated, because it is paused at the canary")
+	})
+}
+
+// After an unfinished update, some tasks already have the settings of the old file. Deploying that file does not replace them by itself.
+func TestRecreateAfterAnUnfinishedUpdate(t *testing.T) {
+	const file = "services:\n  web: {image: \"app:1\", scale: 3, deploy: {update_config: {monitor: 1s}}}\n"
+	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
+		h.file(file)
+		h.want("deploy", exit.Done)
+		h.want("update shop-web --env MODE=new --canary 1", exit.Done)
+		old := h.containers()
+
+		h.want("deploy --force-recreate", exit.Done)
+		if got := h.containers(); slices.ContainsFunc(got, func(id string) bool { return slices.Contains(old, id) }) {
+			t.Errorf("got the containers %q after --force-recreate, want none of %q", got, old)
+		}
 	})
 }
 

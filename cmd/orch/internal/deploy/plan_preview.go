@@ -67,9 +67,14 @@ func (pl *planner) previewService(ctx context.Context, c console.Client, s compo
 	result.Changes = append(result.Changes, steps...)
 
 	// The cluster does not know that the deploy would restart a job to recreate its tasks.
-	if pl.plan.recreates(s) && planned.Template == stored.Template && !isPausedAtCanary(planned) {
+	slots := planned.Plan.Slots
+	isRecreated := pl.plan.recreates(s) && !isPausedAtCanary(planned)
+	if isRecreated {
+		slots = pl.markRecreated(slots)
+	}
+	result.Slots = append(result.Slots, slots...)
+	if isRecreated && planned.Template == stored.Template {
 		result.Changes = append(result.Changes, "restart "+s.Job.Name)
-		result.Slots = append(result.Slots, pl.markRecreated(planned.Plan.Slots)...)
 		return nil
 	}
 
@@ -79,7 +84,6 @@ func (pl *planner) previewService(ctx context.Context, c console.Client, s compo
 		change += ": " + strings.Join(stored.Differs(planned), ", ")
 	}
 	result.Changes = append(result.Changes, change)
-	result.Slots = append(result.Slots, planned.Plan.Slots...)
 	return nil
 }
 
