@@ -107,7 +107,7 @@ func TestProgressFitsTheTerminal(t *testing.T) {
 func TestWatchFitsTheTerminal(t *testing.T) {
 	s := clitest.Setup{Args: []string{"ps", "-w"}, Terminal: true, Width: 80, Interrupt: time.Second / 2}
 	got := escapes.ReplaceAllString(clitest.InTime(t, newTroubled(), s).Out, "")
-	if want := "more columns with -o wide"; !strings.Contains(got, want) {
+	if want := "(-o wide shows "; !strings.Contains(got, want) {
 		t.Errorf("got\n%swant %q", got, want)
 	}
 	wantFit(t, 80, got)

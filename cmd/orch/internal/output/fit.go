@@ -17,7 +17,7 @@ const (
 // Fit returns the table as lines for a terminal of that width. With a width of 0 it is [Table.Lines]. If the table is too wide:
 //
 //  1. Long cells wrap between words.
-//  2. Minor columns are hidden, as few as necessary, and a last line says so.
+//  2. Minor columns are hidden, as few as necessary, and a last line names them.
 //  3. The columns on the right that still do not fit are printed below each row, with their headers.
 //
 // Only lists are truncated. A word or command that is wider than the terminal is left to the terminal to wrap.
@@ -39,8 +39,14 @@ func (t *Table) Fit(width int) []string {
 		}
 	}
 
-	if hidden := len(f.full) - len(shown) - len(below); hidden > 0 {
-		lines = append(lines, Wrap("("+Count(hidden, "more column")+" with -o wide)", width)...)
+	var hidden []string
+	for i, head := range t.Header {
+		if t.minor[i] > 0 && !slices.Contains(shown, i) {
+			hidden = append(hidden, head)
+		}
+	}
+	if len(hidden) > 0 {
+		lines = append(lines, Wrap("(-o wide shows "+strings.Join(hidden, ", ")+")", width)...)
 	}
 	return lines
 }

@@ -65,7 +65,7 @@ TASK    STATE    AGE  REASON
 web.0   running  2m
 日本.1  pending  3s   no node has capacity; see:
                       orch explain web.1
-(1 more column with -o wide)
+(-o wide shows MEMORY)
 `},
 		{"hiding is not enough", 40, onTerminal, allColumns},
 		{"-o wide", 50, output.Options{Format: "wide", MaxCell: 60}, allColumns},
