@@ -22,13 +22,14 @@ func (p *parser) chooseWeights(n *yaml.Node) string {
 	list := &yaml.Node{Kind: yaml.SequenceNode, Line: n.Line}
 	for _, one := range items(n) {
 		if one.Value != defaultWeights {
-			// YAML would split [fit=2,balance=0] into two cases.
-			if one.Kind != yaml.ScalarNode || inBrackets && one.Style&quoted == 0 {
-				p.fault(one, "weights: each case must be a quoted string, as in %s", weightsExample)
+			isText := one.Kind == yaml.ScalarNode
+			if _, err := trace.ParseWeights(one.Value); isText && err != nil {
+				p.fault(one, "weights: %.80q: %v", one.Value, err)
 				return ""
 			}
-			if _, err := trace.ParseWeights(one.Value); err != nil {
-				p.fault(one, "weights: %.80q: %v", one.Value, err)
+			// YAML would split [fit=2,balance=0] into two cases.
+			if !isText || inBrackets && one.Style&quoted == 0 {
+				p.fault(one, "weights: each case must be a quoted string, as in %s", weightsExample)
 				return ""
 			}
 		}

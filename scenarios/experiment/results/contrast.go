@@ -29,7 +29,7 @@ func (r *Result) Contrasts() []string {
 		sentences = append(sentences, fmt.Sprintf("No difference beyond the noise in %d of %d comparisons between cases.", alike, len(all)))
 	}
 	if undecided > 0 {
-		sentences = append(sentences, fmt.Sprintf("Too few runs with a value for %d of %d comparisons between cases.", undecided, len(all)))
+		sentences = append(sentences, fmt.Sprintf("Too few runs to decide %d of %d comparisons between cases.", undecided, len(all)))
 	}
 	return sentences
 }

@@ -20,7 +20,7 @@ type Sample struct {
 	Note    string  // why the value is NaN, Never, only a lower bound, or no real repair
 
 	noRepair bool // of "repaired": the fault left nothing to repair, so the value is 0
-	missed   bool // with noRepair: the fault could have removed a task, unlike the restart of an agent or a fault before the first job
+	missed   bool // with noRepair: the fault could have removed a task, unlike the restart of an agent or a fault before any job runs
 }
 
 // Measure computes one value for each measure of a run from its events, which are sorted. A measure without samples, such as the repair

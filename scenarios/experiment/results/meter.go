@@ -27,6 +27,9 @@ type span struct {
 	version int      // the oldest version of their job that counts
 }
 
+// isFinishedStart reports whether the span is the start of a job, and no longer waits for a task.
+func (s *span) isFinishedStart() bool { return s.Measure == "started" && len(s.pending) == 0 }
+
 // meterOf returns the meter after all events, which are sorted.
 func meterOf(events []Event) *meter {
 	cluster := NewCluster()
@@ -70,7 +73,7 @@ func (m *meter) take(e Event) {
 		needsRepair := func(t *entry) bool { return !m.ledger.isDone(t, repair.version) } // a global task leaves with its node
 		if !slices.ContainsFunc(repair.pending, needsRepair) {
 			repair.noRepair = true
-			repair.missed = e.What != LabRestart && len(m.ledger.all) > 0
+			repair.missed = e.What != LabRestart && slices.ContainsFunc(m.spans, (*span).isFinishedStart)
 			repair.Note = "the fault " + hitNothing
 		}
 	case grows, e.What == LabUpdated:

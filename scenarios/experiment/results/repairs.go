@@ -66,10 +66,13 @@ func (r *Result) zerosNote() string {
 	return faults.String() + ", and count as repaired in 0 s."
 }
 
-// missedWarning returns the warning about faults that hit nothing by chance, or "".
+// missedWarning returns the warning about faults that hit nothing by chance, or whose zeros are mixed with real repair times, or "".
 func (r *Result) missedWarning() string {
 	faults := countFaults(r.Runs)
 	if faults.missed == 0 {
+		if faults.noRepair < faults.all {
+			return r.zerosNote()
+		}
 		return ""
 	}
 

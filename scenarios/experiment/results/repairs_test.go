@@ -80,6 +80,8 @@ func TestHeadlineAndWarning(t *testing.T) {
 	global.Events[1].JobType = api.GlobalJob
 	restart := results.Run{Events: whole(lab(2, results.LabRestart, "n1"))}
 	beforeJobs := results.Run{Events: []results.Event{lab(0, results.LabReady, "n1", "n2"), lab(1, results.LabKill, "n1")}}
+	asked := results.Event{At: 1, What: results.LabAsked, Job: "web", Tasks: 3}
+	duringStart := results.Run{Events: []results.Event{lab(0, results.LabReady, "n1", "n2"), asked, lab(1.1, results.LabKill, "n1")}}
 	timedOut := repairedIn("", 0)
 	timedOut.Failed = "too slow"
 
@@ -96,6 +98,8 @@ func TestHeadlineAndWarning(t *testing.T) {
 		"only global tasks": {"", []results.Run{global}, none, true},
 		"a restart":         {"", []results.Run{restart}, none, false},
 		"before any job":    {"", []results.Run{beforeJobs}, none, false},
+		"during a start":    {"", []results.Run{duringStart}, none, false},
+		"restart and hit":   {"", []results.Run{restart, repairedIn("", 2)}, "real repairs was 2 s", true},
 		"a timeout":         {"", []results.Run{timedOut}, "real repairs was unbounded", true},
 		"another measure":   {"measure: [moves]", runsOf("", 0), "The median number of moves was 0.", true},
 		"cases": {cases, slices.Concat(runsOf("nodes=3", 2), runsOf("nodes=4", 0, 0, 3)),
@@ -120,7 +124,7 @@ func TestContrasts(t *testing.T) {
 		"one case": {nil, ""},
 		"slower":   {[]float64{11, 12, 13, 14, 15, 16}, "Beyond the noise: real repairs, 3.5 s (nodes=3) against 13.5 s (nodes=4), p = 0.0022."},
 		"alike":    {[]float64{2, 3, 4, 5, 6, 7}, "No difference beyond the noise in 1 of 1 comparisons between cases."},
-		"few runs": {[]float64{11, 12}, "Too few runs with a value for 1 of 1 comparisons between cases."},
+		"few runs": {[]float64{11, 12}, "Too few runs to decide 1 of 1 comparisons between cases."},
 		"only zeros would differ": {append(make([]float64, 40), 1, 2, 3, 4, 5, 6),
 			"No difference beyond the noise in 1 of 1 comparisons between cases."},
 	} {
