@@ -263,3 +263,12 @@ func deadline(t testing.TB, d time.Duration) context.Context {
 	t.Cleanup(cancel)
 	return ctx
 }
+
+// The API proxy of one lab must not take a port that another lab has claimed for an agent that is still starting.
+func TestListenUnclaimed(t *testing.T) {
+	base := claimAdjacent(t, 1)
+	if l, err := lab.ListenUnclaimed(base); err == nil {
+		l.Close()
+		t.Errorf("got a listener on port %d, want an error while its block is claimed", base)
+	}
+}

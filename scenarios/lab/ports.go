@@ -33,6 +33,23 @@ func ClaimBlock(from int) (base int, claim io.Closer, err error) {
 	return 0, nil, fmt.Errorf("cannot find three consecutive free ports on 127.0.0.1 from %d to %d", from, lastBlock)
 }
 
+// ListenUnclaimed listens on a loopback port, unless its block is claimed: the node that the claim is for may not have opened the port yet.
+// It holds the fork lock for the same reason as blockFree.
+func ListenUnclaimed(port int) (net.Listener, error) {
+	if runtime.GOOS == "linux" {
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
+
+	last := port - port%blockStep + blockStep - 1
+	claim, err := net.Listen("tcp", loopback(last))
+	if err != nil || port == last {
+		return claim, err
+	}
+	defer claim.Close()
+	return net.Listen("tcp", loopback(port))
+}
+
 // blockFree opens and closes all four sockets of a node. It holds the fork lock, since a
 // process that is started meanwhile would inherit them and keep the ports in use until it runs
 // its program. On systems other than Linux, net.Listen takes this lock itself, so it cannot be

@@ -232,7 +232,7 @@ func (s *server) openProxy(n *lab.Node) error {
 	var l net.Listener
 	var err error
 	for port := s.cfg.Port; port < s.cfg.Port+1000; port++ {
-		l, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
+		l, err = lab.ListenUnclaimed(port)
 		if err == nil {
 			break
 		}
