@@ -41,6 +41,7 @@ func ListenUnclaimed(port int) (net.Listener, error) {
 		defer syscall.ForkLock.RUnlock()
 	}
 
+	// Claim the block for a moment, to learn whether it is free. If its last port is the wanted one, the claim is the listener.
 	last := port - port%blockStep + blockStep - 1
 	claim, err := net.Listen("tcp", loopback(last))
 	if err != nil || port == last {
