@@ -23,7 +23,7 @@ VET_MACOS = GOGC=400 GOOS=darwin GOARCH=arm64 go vet ./...
 # because the tests run thousands of nodes on as few as two cores.
 SUITE = go build -o .cache/suite ./.ci/suite && GOGC=400 ORCH_BIN='$(CURDIR)/bin/orch' exec .cache/suite
 
-.PHONY: help build dist quick test test-all test-stores test-unprivileged test-vm preflight stress page race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
+.PHONY: help build dist quick test test-all test-random test-stores test-unprivileged test-vm preflight stress page race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -48,8 +48,22 @@ quick: ## run the unit tests
 test: build ## run make quick, whole nodes in virtual time, and a smoke test with real nodes
 	@$(SUITE) test
 
-test-all: build ## run make test and the seeded, Docker, systemd, browser and race tests (AFTER=test skips make test)
+test-all: build ## run make test and the simulator, Docker, systemd, browser and race tests (AFTER=test skips make test)
 	@$(SUITE) -after '$(AFTER)' test-all
+
+# A seed does not determine these runs, so CI leaves them out. Each test skips itself unless a flag or variable asks for it.
+FIRST ?= 1
+RANDOM_TEST = GOGC=400 ORCH_TEST_INTEGRATION=1 ORCH_BIN='$(CURDIR)/bin/orch' go test -count=1 -timeout 1h
+
+test-random: build ## run the tests that draw random steps on virtual and real clusters, starting at the seed FIRST=1 (not in CI)
+	failed=0; \
+	$(RANDOM_TEST) ./scenarios/datatest -run '^(TestYear|TestSeeds)$$' -first $(FIRST) -years 30 -seeds 6 || failed=1; \
+	ORCH_BUBBLE_SEED=$(FIRST) ORCH_BUBBLE_RUNS=12 $(RANDOM_TEST) ./peer -run '^TestClusterRandom$$' || failed=1; \
+	$(RANDOM_TEST) ./peer/internal/requests -run '^(TestRequestsForOneJobAreLinearizable|TestRetriesTakeEffectOnceUnderFaults)$$' \
+		-histories || failed=1; \
+	SEED=$(FIRST) $(RANDOM_TEST) ./scenarios -run '^(TestRetriesDuringAStall|TestRequests|TestSameAsDockerCompose)$$' \
+		-histories -requests.random 3000 -diff.default || failed=1; \
+	exit $$failed
 
 test-stores: build ## repeat tests with other Docker versions, image stores and releases, and with a registry (needs root and docker-registry)
 	@$(SUITE) test-stores
@@ -159,6 +173,7 @@ sim: ## run RUNS=1000 deterministic simulations with faults, starting at SEED=0
 
 bench: build ## run the benchmarks: recovery, up to 300 nodes, comparisons with a plain program and Swarm, a busy host, idle cost, the core
 	GOMEMLIMIT=13GiB go test ./peer -v -run '^TestLargeCluster$$' -timeout 3h -large.nodes 300
+	go test ./peer -v -run '^TestLimits$$' -parallel 1 -limits.all
 	go test ./peer -v -run '^TestHeapOfRemovedJobs$$' -removed.jobs 900
 	ORCH_BIN='$(CURDIR)/bin/orch' go test -run '^$$' -bench . -timeout 3h ./...
 

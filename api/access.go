@@ -76,6 +76,7 @@ type Access struct {
 
 // Access returns the host access that the tasks of j request.
 func (j Job) Access() Access {
+	j.Domains, j.Ports = nil, nil // Spec would copy them, and they can be many
 	s := j.Spec()
 	return Access{
 		Privileged: s.Privileged, HostNamespaces: s.HostNamespaces, Volumes: s.Volumes, Devices: s.Devices, CapAdd: s.CapAdd,

@@ -29,6 +29,7 @@ const (
 	AlertAgentCrashed  AlertKind = "agent_crashed"   // a node's agent was restarted after it crashed or was killed
 	AlertReloadFailed  AlertKind = "reload_failed"   // the new agent failed to start during a reload, so the next restart may fail too
 	AlertNotIsolated   AlertKind = "not_isolated"    // network isolation is on, but a node cannot filter its containers' traffic
+	AlertClusterOpen   AlertKind = "cluster_open"    // the cluster is open by the default of an earlier release, and not by choice
 	AlertNoMemoryLimit AlertKind = "no_memory_limit" // a node's container engine does not enforce memory limits
 	AlertNoTaskNetwork AlertKind = "no_task_network" // a node's containers have no service names, domains or ingress ports
 	AlertOverCapacity  AlertKind = "over_capacity"   // a node's tasks reserve more CPUs or memory than it has

@@ -3,7 +3,6 @@ package api
 import "path"
 
 // An Archive is a request to copy files to or from a task. It is sent in an [Exec] without a command, and requires no tools in the image.
-// Versions 0.4.0 and earlier reject it.
 type Archive struct {
 	Action ArchiveAction `json:"action"` // stat, get or put
 	Path   string        `json:"path"`   // an absolute path in the task

@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 )
 
@@ -16,16 +17,16 @@ type Membership interface {
 	JoinCluster(ctx context.Context, j Joining) (Joined, error)
 	// Rotate replaces the cluster secret. The nodes in r.Without do not receive the new secret, and lose access to all other nodes. The
 	// remaining members must all store the new secret first; otherwise nothing changes. They switch to it when Rotate returns, and respond
-	// again after a few seconds. Tasks keep running. Rotate fails with NotSupported if a member's version does not support rotation, and
-	// with Stale if there is a member that r does not list (see [Rotation.Stay]).
+	// again after a few seconds. Tasks keep running. Rotate fails with Stale if there is a member that r does not list (see
+	// [Rotation.Stay]).
 	Rotate(ctx context.Context, r Rotation) (Rotated, error)
 	// Usage returns the current host CPU and memory usage of all live nodes, sorted by name. It omits nodes that do not respond within half
-	// a second or that run an older version of orch.
+	// a second.
 	Usage(ctx context.Context) ([]Usage, error)
 	// NodeContainers lists this cluster's containers and processes on one node, including exited ones, sorted by driver and ID.
 	NodeContainers(ctx context.Context, node string) ([]Container, error)
 	// NodeCompose lists the Docker Compose containers on one node that are running or that restart with the container engine, sorted by
-	// name. It fails with NotSupported if the node runs an older version of orch.
+	// name.
 	NodeCompose(ctx context.Context, node string) ([]ComposeContainer, error)
 	// NodeDigest returns the digest of one node's copy of the cluster state. Nodes with equal digests have the same state.
 	NodeDigest(ctx context.Context, node string) (Digest, error)
@@ -66,8 +67,8 @@ type Alarm struct {
 	// node), "other_secret" (the cluster secret has changed, and this node does not have the new one), "clone" (two agents use the same
 	// node key, as on a cloned host), "table_lost" (a node's cluster state was corrupted or lost, and no other node has restored it),
 	// "disk_full" (a node accepts no new tasks until disk space is freed), "docker_snap" (a node uses the snap package of Docker, which
-	// cannot start tasks), or "unreadable" (this node cannot read a job written by a newer version, so it does not touch the job or its
-	// tasks).
+	// cannot start tasks), "removed" (this node was removed from the cluster, and stays out until orch join is run on it), or "unreadable"
+	// (this node cannot read a job written by a newer version, so it does not touch the job or its tasks).
 	Code   string `json:"code"`
 	Detail string `json:"detail"` // a human-readable description
 }
@@ -78,7 +79,13 @@ const (
 	AlarmTableLost = "table_lost"
 	AlarmDiskFull  = "disk_full"
 	AlarmSnap      = "docker_snap"
+	AlarmRemoved   = "removed"
 )
+
+// HasAlarm reports whether the node has an alarm with the code.
+func (n Node) HasAlarm(code string) bool {
+	return slices.ContainsFunc(n.Alarms, func(a Alarm) bool { return a.Code == code })
+}
 
 // Joining is a request to join a cluster.
 type Joining struct {

@@ -39,7 +39,8 @@ type Domain struct {
 	Sticky  bool       `json:"sticky,omitempty"`  // use a cookie to route each client to the same task
 	Headers StringList `json:"headers,omitempty"` // headers to set in every response, as "NAME:VALUE"; an empty value removes one
 
-	// Allow lists the allowed clients: IP addresses, networks such as "192.0.2.0/24", "private", or "all" on its own.
+	// Allow lists the allowed clients: IP addresses, networks such as "192.0.2.0/24", "private", or "all" on its own. Only "all" opens a
+	// private name to the internet, exempts a path from the rules of its parent paths, or replaces the last access rule of a path.
 	Allow StringList `json:"allow,omitempty"`
 	// Auth names a secret that contains the users for basic authentication, in the format of htpasswd -B. The secret's current value is
 	// always used.

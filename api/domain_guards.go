@@ -15,7 +15,7 @@ import (
 // Keywords that can be used instead of networks in [Domain.Allow].
 const (
 	AllowPrivate = "private" // RFC 1918, 100.64.0.0/10, and loopback, link-local and unique local addresses
-	AllowAll     = "all"     // all clients: the domain is explicitly public, and inherits no access rules from other jobs
+	AllowAll     = "all"     // all clients: the domain is explicitly public, and inherits no access rules
 )
 
 // Guarded reports whether d has an access rule (a guard): an address allowlist, basic authentication or forward authentication.
@@ -151,11 +151,12 @@ func (d Domain) WithGuards(other Domain) Domain {
 // it for the domains that they restore. If all routes in current other than redirects have access rules, a new route without rules inherits
 // them from the first protected domain.
 func KeepGuards(next, current []Domain) []Domain {
+	next = withoutRevokedExceptions(next, current)
 	if !slices.ContainsFunc(current, Domain.Guarded) {
 		return next
 	}
 	var ofNewWays Domain
-	if !slices.ContainsFunc(current, func(d Domain) bool { return !d.Redirects() && !d.Guarded() }) {
+	if !slices.ContainsFunc(current, func(d Domain) bool { return !d.Redirects() && !d.inheriting(current).Guarded() }) {
 		ofNewWays = current[slices.IndexFunc(current, Domain.Guarded)]
 	}
 	out := withGuardedNames(next, current)
@@ -170,6 +171,40 @@ func KeepGuards(next, current []Domain) []Domain {
 	for _, guarded := range current {
 		if guarded.Guarded() {
 			out = keepGuardedPath(out, guarded, current)
+		}
+	}
+
+	// A subpath needs the rules itself if next lacks the parent path from which it inherits them now.
+	for i, d := range out {
+		now, _ := MatchDomain(current, d.Name, d.Path)
+		now = now.inheriting(current)
+		if kept := d.inheriting(out); kept.WithGuards(now) != kept {
+			out[i] = d.WithGuards(now)
+		}
+	}
+	return out
+}
+
+// inheriting returns d with the access rules that it inherits from its parent paths among the domains of its job.
+func (d Domain) inheriting(domains []Domain) Domain {
+	for parent := d; parent.Path != "" && parent.Allow != AllowAll; {
+		above := parent.Path[:max(0, strings.LastIndexByte(parent.Path, '/'))]
+		parent, _ = MatchDomain(domains, d.Name, above)
+		d = d.WithGuards(parent).WithGuards(d)
+	}
+	return d
+}
+
+// withoutRevokedExceptions returns next without allow=all on the paths that current serves without it. That option would override a
+// private name or an inherited rule.
+func withoutRevokedExceptions(next, current []Domain) []Domain {
+	out := slices.Clone(next)
+	for i, d := range next {
+		if d.Allow != AllowAll {
+			continue
+		}
+		if now, ok := MatchDomain(current, d.Name, d.Path); ok && now.Allow != AllowAll {
+			out[i].Allow = ""
 		}
 	}
 	return out

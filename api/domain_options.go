@@ -93,7 +93,7 @@ func (o domainOption) set(value string, hasValue bool) error {
 		return fmt.Errorf("the option %s needs a value: %[1]s=%s", o.key, o.form)
 	case o.list != nil:
 		*o.list = NewStringList(append(o.list.Items(), value)...)
-	case *o.text != "" && o.key != "cert" && o.key != "redirect": // for cert and redirect the last value wins, as in version 0.4.0
+	case *o.text != "" && o.key != "cert" && o.key != "redirect": // for cert and redirect the last value wins
 		return fmt.Errorf("the option %s is given twice", o.key)
 	default:
 		*o.text = value
@@ -242,12 +242,12 @@ func headerSpec(header string) string {
 	return name + ":" + strings.TrimSpace(value)
 }
 
-// inFormatFour returns d with only the fields that version 0.4.0 supports.
+// inFormatFour returns d with only the fields of [FormatFour].
 func (d Domain) inFormatFour() Domain {
 	return Domain{Name: d.Name, Path: d.Path, Port: d.Port, Cert: d.Cert, HTTP: d.HTTP, H2C: d.H2C, Redirect: d.Redirect}
 }
 
-// hasLaterDomains reports whether the domains of j use options that version 0.4.0 does not support, and so would serve incorrectly.
+// hasLaterDomains reports whether the domains of j use options that are newer than [FormatFour].
 func (j Job) hasLaterDomains() bool {
 	return slices.ContainsFunc(j.Domains, func(d Domain) bool { return d != d.inFormatFour() })
 }

@@ -37,9 +37,8 @@ func TestDomainOptionsSurviveTextAndJSON(t *testing.T) {
 		testkit.Must(t, err)
 		var decoded api.Domain
 		testkit.Must(t, json.Unmarshal(encoded, &decoded))
-		format := api.Job{Domains: []api.Domain{d}}.Format()
-		if decoded != d || d.String() != text || format != api.FormatFive {
-			t.Errorf("got %s, %s from JSON, and format %d, want %s of format 5", d, decoded, format, text)
+		if decoded != d || d.String() != text {
+			t.Errorf("got %s, and %s from JSON, want %s", d, decoded, text)
 		}
 	}
 	for _, bad := range []string{`{"allow": [""]}`, `{"allow": "private"}`, `{"headers": ["A:b\nC:d"]}`} {
@@ -105,6 +104,10 @@ func TestKeepGuards(t *testing.T) {
 		{"new.lan,auth=u old.lan,redirect=new.lan", "old.lan", "old.lan,auth=u"},
 		{"a.lan,auth=u b.lan", "c.lan", "c.lan"},
 		{"a.lan,auth=u", "", ""},
+		{"a.lan", "a.lan,allow=all", "a.lan"},
+		{"a.lan,auth=u a.lan/hook", "a.lan/hook", "a.lan/hook,auth=u"},
+		{"a.lan,auth=u a.lan/hook", "a.lan a.lan/hook,allow=all", "a.lan,auth=u a.lan/hook"},
+		{"a.lan,auth=u a.lan/hook,allow=all", "a.lan/hook,allow=all", "a.lan/hook,allow=all"},
 	} {
 		if got := fmt.Sprint(api.KeepGuards(parseDomains(t, tt.next), parseDomains(t, tt.current))); got != "["+tt.want+"]" {
 			t.Errorf("from %s to %s: got %s, want %s", tt.current, tt.next, got, tt.want)

@@ -60,7 +60,10 @@ type DomainStatus struct {
 // A DomainRoute maps one path of a domain to the job that handles its requests.
 type DomainRoute struct {
 	Job    string `json:"job"`
-	Domain Domain `json:"domain"`
+	Domain Domain `json:"domain"` // includes the access rules that the route inherits
+	// Private is set if the route has a private name and no access rule. It then serves only the clients of allow=private, and those in the
+	// IPv6 /64 of the node that receives the request.
+	Private bool `json:"private,omitempty"`
 }
 
 // URL returns the HTTP or HTTPS URL of the domain.

@@ -65,8 +65,8 @@ func TestDomainsOfAJob(t *testing.T) {
 		return j
 	}
 	j := with("a.example.org", "a.example.org/api:81")
-	if j.Validate() != nil || j.Format() != api.FormatFour || j.TemplateHash(0) != plain.TemplateHash(0) {
-		t.Errorf("got %v, format %d and another template, want a valid job of format 4 with the same tasks", j.Validate(), j.Format())
+	if j.Validate() != nil || j.TemplateHash(0) != plain.TemplateHash(0) {
+		t.Errorf("got %v or another template, want a valid job with the same tasks", j.Validate())
 	}
 	if kept := (api.WriteOptions{Format: api.FormatThree}).Replacing(j, plain); len(kept.Domains) != 2 {
 		t.Errorf("an earlier client has left the domains %v, want both", kept.Domains)

@@ -25,6 +25,7 @@ const (
 	NodeNotFound    Code = "node_not_found"   // the node does not exist
 	VolumeNotFound  Code = "volume_not_found" // the named volume does not exist, or is not on the given node
 	ImageNotFound   Code = "image_not_found"  // the responding node does not have the image
+	NeedsIsolation  Code = "needs_isolation"  // the job needs network isolation, and the cluster was neither isolated nor opened
 	RelayInUse      Code = "relay_in_use"     // the node is the only relay between some nodes, so it cannot leave without force
 	VolumeInUse     Code = "volume_in_use"    // a job mounts the volume, so it cannot be removed
 	VolumeDiffers   Code = "volume_differs"   // one of the job's volumes already exists with a different driver or options
@@ -63,6 +64,7 @@ const (
 	AddressNotFound  Code = "address_not_found"  // the floating address does not exist
 	DomainNotFound   Code = "domain_not_found"   // no job uses the domain
 	DomainTaken      Code = "domain_taken"       // the domain belongs to another project
+	GuardLost        Code = "guard_lost"         // the write would leave a protected path without any access rule
 	ReceiverNotFound Code = "receiver_not_found" // the notification receiver does not exist
 )
 

@@ -39,13 +39,6 @@ func TestNodesWithoutGPUs(t *testing.T) {
 		if got := j.Misfit(api.Traits{GPUs: tt.has}); got != tt.want {
 			t.Errorf("with --gpus %s, a node with %d GPUs %q, want %q", tt.gpus, tt.has, got, tt.want)
 		}
-		want := api.FormatThree
-		if tt.gpus == "" {
-			want = api.FormatTwo
-		}
-		if j.Format() != want {
-			t.Errorf("a job with --gpus %s has format %d, want %d", tt.gpus, j.Format(), want)
-		}
 	}
 }
 

@@ -109,7 +109,6 @@ type ImageCopy struct {
 	Done     bool   `json:"done,omitempty"`     // the image is ready for use on the node
 	Error    string `json:"error,omitempty"`    // why the transfer failed
 	// WrongPlatform is true if Error is set because the image does not exist for the node's platform, so that another push cannot help.
-	// Nodes up to version 0.6.0 omit it.
 	WrongPlatform bool `json:"wrong_platform,omitempty"`
 }
 

@@ -47,6 +47,11 @@ type NetworkList struct {
 	Isolated bool                  `json:"isolated"` // network isolation is enabled; otherwise every task can reach every service
 	Networks []Network             `json:"networks"` // sorted by name
 	Jobs     map[string]Attachment `json:"jobs"`     // each job's networks, keyed by job name
+	// Chosen is set if an operator has isolated or opened the cluster. Otherwise the cluster has a default.
+	Chosen bool `json:"chosen,omitempty"`
+	// Limited is set for a new cluster that is open only because its first node cannot filter traffic. Until an operator chooses, it
+	// refuses a second project, and a job that has only internal networks.
+	Limited bool `json:"limited,omitempty"`
 }
 
 // Denial counts the connection attempts from one job to another job that shares no network with it. The attempts are blocked if network

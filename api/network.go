@@ -42,7 +42,7 @@ type NamedService struct {
 	ClosedPorts []ClosedPort `json:"closed_ports,omitempty"`
 	// Denials lists the clients that network isolation has blocked and that still share no network with the service.
 	Denials []Denial `json:"denials,omitempty"`
-	// Fault is the part of Reason that still applies. Earlier releases send only Reason.
+	// Fault is the part of Reason that still applies.
 	Fault string `json:"fault,omitempty"`
 	// LastRefusal is the rest of Reason: when and why the responding node recently refused a connection to the service.
 	LastRefusal string `json:"last_refusal,omitempty"`
@@ -183,7 +183,7 @@ func NeedVariable(service string) string {
 }
 
 // LabelNetworks is the label that lists the full names of a job's networks, separated by commas. A list that is too long for one label
-// continues in orch.networks.2, orch.networks.3 and so on.
+// continues in orch.networks.2, orch.networks.3 and so on. A job file or a request can set it with the field "networks".
 const LabelNetworks = "orch.networks"
 
 // numberedLabel returns the key of the n-th label of a list that begins in the label key, counted from 1; see [LabelNetworks].
@@ -199,9 +199,54 @@ func numberedLabel(key string, n int) string {
 func (j Job) Networks() []string {
 	names := j.listLabel(LabelNetworks)
 	if names == nil {
-		return []string{cmp.Or(j.Project(), DefaultProject) + "_default"}
+		return []string{j.defaultNetwork()}
 	}
 	return names
+}
+
+func (j Job) defaultNetwork() string { return cmp.Or(j.Project(), DefaultProject) + "_default" }
+
+var networkName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,254}$`)
+
+// ChooseNetworks replaces the networks of j with those that a user has listed, in the field "networks" of a request or in a flag. The names
+// default and bridge stand for the default network of the job's project. If the list is wrong, it returns an Invalid error.
+func (j *Job) ChooseNetworks(names []string) error {
+	var bad fieldErrors
+	if len(names) > 0 && j.NetworkMode != "" {
+		bad.add("networks", "cannot be combined with network_mode")
+	}
+
+	var chosen []string
+	isDefault := true
+	for i, name := range names {
+		at := fmt.Sprintf("networks/%d", i)
+		switch {
+		case name == "default" || name == "bridge":
+			chosen = append(chosen, j.defaultNetwork())
+			continue
+		case name == "host":
+			bad.add(at, `to use the host network, remove networks and set "host_namespaces": ["network"]`)
+		case name == "none":
+			bad.add(at, `to have no network, remove networks and set "network_mode": "none"`)
+		case !networkName.MatchString(name):
+			bad.add(at, "invalid network name %.80q: expected up to 255 letters, digits, _ . or -, such as shop_default", name)
+		}
+		chosen = append(chosen, name)
+		isDefault = false
+	}
+	if len(bad) > 0 {
+		return bad.invalid("the job is not valid")
+	}
+
+	// A job without the label follows its project. The list is sorted, so that another order is no change.
+	if isDefault {
+		chosen = nil
+	}
+	slices.Sort(chosen)
+	j.Labels = mapOrEmpty(j.Labels)
+	j.SetNetworks(slices.Compact(chosen))
+	j.SetInternalNetworks(j.InternalNetworks()) // drops the marks of the networks that the job has left
+	return nil
 }
 
 // SetNetworks stores network names in the labels that [Job.Networks] reads. An empty list removes the labels.

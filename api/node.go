@@ -60,7 +60,7 @@ type Node struct {
 	Allow      []string          `json:"allow"`              // the node's --allow values, such as "privileged"
 	Capacity   Resources         `json:"capacity"`
 	Free       Resources         `json:"free"`           // current for the responding node; as last reported for other nodes
-	Disk       *Disk             `json:"disk,omitempty"` // omitted if the node is down or runs an older version of orch
+	Disk       *Disk             `json:"disk,omitempty"` // omitted if the node is down
 	Tasks      int               `json:"tasks"`
 	GPUs       int               `json:"gpus,omitempty"` // the number of GPUs available to containers, which can share them
 	Arch       string            `json:"arch"`
@@ -81,21 +81,24 @@ type Node struct {
 	OnlyRelayFor []string `json:"only_relay_for,omitempty"`
 	// OldAgents is the number of agent processes that a reload has replaced but that are still serving open connections.
 	OldAgents int `json:"old_agents,omitempty"`
-	// SELinux is true if the node's Docker engine confines containers with SELinux. Versions up to 0.6.0 omit it.
+	// SELinux is true if the node's Docker engine confines containers with SELinux.
 	SELinux bool `json:"selinux,omitempty"`
 	// Silent is true if the host has not responded for one second. Status does not change until the node is declared dead.
 	Silent bool `json:"silent,omitempty"`
 	// Alarms lists problems that need an operator's decision, with the steps to resolve them. The kinds are "clone", "table_lost",
 	// "disk_full" and "docker_snap".
 	Alarms []Alarm `json:"alarms,omitempty"`
-	// Engine is the ID that orch gave the node's Docker engine. Nodes that share an engine share its volumes. It is omitted if the node
-	// has no engine or has left, and by releases up to 0.5.0.
+	// Engine is the ID that orch gave the node's Docker engine. Nodes that share an engine share its volumes. It is omitted if the node has
+	// no engine or has left.
 	Engine string `json:"engine,omitempty"`
-	// NoTaskNetwork explains why service names, domains and ingress ports do not work for the node's containers, as with rootless
-	// Docker. It is omitted if the node has a task network, and by releases up to 0.6.0.
+	// NoTaskNetwork explains why service names, domains and ingress ports do not work for the node's containers, as with rootless Docker.
+	// It is omitted if the node has a task network.
 	NoTaskNetwork string `json:"no_task_network,omitempty"`
+	// PublishOn is the address of the node's published ports that name none. It is omitted if they are open on all addresses, and for all
+	// nodes but the responding one.
+	PublishOn string `json:"publish_on,omitempty"`
 	// Warnings lists the risks to data in the response to a drain. For an unreachable node, and in the response to its removal, it lists
-	// the volumes that could get a second writer because the responding node sees no majority. Releases up to 0.8.0 omit it.
+	// the volumes that could get a second writer because the responding node sees no majority.
 	Warnings []Warning `json:"warnings,omitempty"`
 }
 

@@ -10,7 +10,7 @@ import (
 // rest implement it.
 type PathPreparer interface {
 	// PreparePath reports what exists at a path on a node. If the path is missing and r.Create is set, it creates a directory. It fails
-	// with Forbidden unless both the node and the token allow mounting the path, and with NotSupported if the node's version is too old.
+	// with Forbidden unless both the node and the token allow mounting the path.
 	PreparePath(ctx context.Context, r PathRequest) (NodePath, error)
 }
 

@@ -24,7 +24,7 @@ func (t AssumedTask) Validate() error {
 	return nil
 }
 
-// StepPlanner is an optional interface of a [Service] that plans one of several writes, such as those of a deploy.
+// StepPlanner is the part of [Service] that plans one of several writes, such as those of a deploy.
 type StepPlanner interface {
 	// PlanAfter is a dry run of Put, like [Service.Plan], on the cluster as it would be with the assumed tasks. It follows a rolling
 	// update step by step, so it can take longer.

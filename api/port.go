@@ -19,15 +19,14 @@ type Port struct {
 	// Mode is "host" to publish the port on the task's node, or "ingress" to publish it on every node and route to a healthy task.
 	// The default is "host".
 	Mode string `json:"mode"`
-	// HostIP is the host address to bind to. It defaults to the node's --publish-on address, or to all addresses if that is not set. In
-	// ingress mode, it must be empty or a loopback address such as 127.0.0.1.
+	// HostIP is the host address to bind to. It defaults to the node's --publish-on address, or else to the default address of its Docker
+	// engine, which is usually all addresses. In ingress mode, it must be empty, 0.0.0.0, :: or a loopback address such as 127.0.0.1.
 	HostIP string `json:"host_ip,omitempty"`
 	// ProxyProtocol passes the client address to the task using version 1 of the PROXY protocol. It requires ingress mode.
 	ProxyProtocol bool `json:"proxy_protocol,omitempty"`
 }
 
-// String formats p for --format templates, such as {80 8080 tcp host}. The address is appended only if set, for compatibility with scripts
-// written for version 0.1.0.
+// String formats p for --format templates, such as {80 8080 tcp host}. The address is appended only if it is set.
 func (p Port) String() string {
 	fields := []any{p.Target, p.Published, p.Protocol, p.Mode}
 	if p.HostIP != "" {
@@ -44,6 +43,12 @@ const PortIngress = "ingress"
 
 // Ingress reports whether p is published on every node.
 func (p Port) Ingress() bool { return p.Mode == PortIngress }
+
+// OnAllAddresses reports whether p names all IPv4 addresses (0.0.0.0) or all IPv6 addresses (::) of its node.
+func (p Port) OnAllAddresses() bool {
+	ip, err := netip.ParseAddr(p.HostIP)
+	return err == nil && ip.Unmap().IsUnspecified()
+}
 
 // HostPort returns where p is published on its node, such as "80" or "127.0.0.1:80".
 func (p Port) HostPort() string {
@@ -142,9 +147,9 @@ func (j Job) validateIngress(bad *fieldErrors, at string, p Port) {
 	}
 }
 
-// CheckIngressIP returns an error unless s is empty or a loopback address. An ingress port needs an address that exists on every node.
+// CheckIngressIP returns an error unless s is empty, or an address that exists on every node: 0.0.0.0, :: or a loopback address.
 func CheckIngressIP(s string) error {
-	if ip, err := netip.ParseAddr(s); s == "" || err == nil && ip.Unmap().IsLoopback() {
+	if ip, err := netip.ParseAddr(s); s == "" || err == nil && ip.Unmap().IsLoopback() || (Port{HostIP: s}).OnAllAddresses() {
 		return nil
 	}
 	return errors.New("an ingress port is opened on every node: omit the address, or use an address that every node has, such as 127.0.0.1")
@@ -153,6 +158,53 @@ func CheckIngressIP(s string) error {
 // HasIngress reports whether j publishes the given port in ingress mode.
 func (j Job) HasIngress(port int) bool {
 	return slices.ContainsFunc(j.Ports, func(p Port) bool { return p.Ingress() && p.Published == port })
+}
+
+// HasOnlyInternalNetworks reports whether all networks of j are internal, so that it cannot publish ports. A network is internal if j
+// marks it so, or a service among others does. For a service of a Compose project, the other services of that project do not count,
+// because a deploy changes them one by one.
+func (j Job) HasOnlyInternalNetworks(others []Job) bool {
+	if j.Driver == "process" || slices.Contains(j.HostNamespaces, "network") {
+		return false
+	}
+
+	internal := j.InternalNetworks()
+	for _, other := range others {
+		isSibling := other.Name == j.Name || j.Labels[LabelOrigin] != "" && other.Project() == j.Project()
+		if !isSibling && other.Type != BatchJob {
+			internal = append(internal, other.InternalNetworks()...)
+		}
+	}
+	return !slices.ContainsFunc(j.Networks(), func(network string) bool { return !slices.Contains(internal, network) })
+}
+
+// LabelHostBindings is the label with the default address for published ports that a Compose file gives to networks of the job, as
+// "NETWORK=ADDRESS,...". It also applies to the other jobs on such a network.
+const LabelHostBindings = "orch.host-bindings"
+
+// HostBinding returns the address that [LabelHostBindings] has for a network, or "".
+func (j Job) HostBinding(network string) string {
+	for binding := range strings.SplitSeq(j.Labels[LabelHostBindings], ",") {
+		if address, ok := strings.CutPrefix(binding, network+"="); ok {
+			return address
+		}
+	}
+	return ""
+}
+
+// HostBindingOf returns the address to which the jobs on a network restrict its ports, or "". If they disagree, the lowest address wins.
+func HostBindingOf(network string, jobs []Job) string {
+	var addresses []netip.Addr
+	for _, job := range jobs {
+		ip, err := ParseHostIP(job.HostBinding(network))
+		if err == nil && !ip.IsUnspecified() && slices.Contains(job.Networks(), network) {
+			addresses = append(addresses, ip)
+		}
+	}
+	if len(addresses) == 0 {
+		return ""
+	}
+	return slices.MinFunc(addresses, netip.Addr.Compare).String()
 }
 
 // PortHeld returns the PortTaken error for a job that requests an ingress port already used by holder.

@@ -65,9 +65,8 @@ func TestPortsOnAddresses(t *testing.T) {
 	}
 	job := webJob()
 	job.Ports = []api.Port{{Target: 80, Published: 80, Mode: "ingress", HostIP: "127.0.0.1"}}
-	if err := job.Validate(); err != nil || job.Format() != api.FormatThree {
-		t.Errorf("ingress on loopback: %v, stored in format %d, want %d: earlier nodes would publish it everywhere", err, job.Format(),
-			api.FormatThree)
+	if err := job.Validate(); err != nil {
+		t.Errorf("ingress on loopback: got %v, want it valid", err)
 	}
 	for what, tt := range map[string]struct {
 		change func(*api.Job)
@@ -145,18 +144,16 @@ func TestPortsInTemplatesLookAsBefore(t *testing.T) {
 	}
 }
 
-// TestManyPorts has a job with the ports of a program for calls. Nodes of the second release refuse more than 64.
+// TestManyPorts has a job with the ports of a program for calls.
 func TestManyPorts(t *testing.T) {
-	for n, want := range map[int]int{64: api.FormatTwo, 101: api.FormatThree, api.MaxPorts: api.FormatThree, api.MaxPorts + 1: 0} {
+	for n, want := range map[int]bool{101: true, api.MaxPorts: true, api.MaxPorts + 1: false} {
 		job := webJob()
 		job.Ports = nil
 		for i := range n {
 			job.Ports = append(job.Ports, api.Port{Target: 50000 + i, Published: 50000 + i, Protocol: "udp"})
 		}
-		if err := job.Validate(); (err == nil) != (want > 0) {
-			t.Errorf("%d ports: %v", n, err)
-		} else if got := job.Format(); err == nil && got != want {
-			t.Errorf("%d ports: the format is %d, want %d", n, got, want)
+		if err := job.Validate(); (err == nil) != want {
+			t.Errorf("%d ports: got %v, want valid: %t", n, err, want)
 		}
 	}
 }

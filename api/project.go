@@ -124,7 +124,7 @@ func (j Job) ImageData(tasks []Task, volumes []VolumeCopy) (paths []string) {
 		}
 	}
 
-	// Nodes up to 0.5.0 do not report Task.Storage.
+	// An anonymous volume counts even if none of the given tasks reports it.
 	for _, v := range volumes {
 		if v.Path != "" && slices.Contains(v.Jobs, j.Name) && j.LeavesToImage(v.Path) {
 			paths = append(paths, v.Path)
@@ -169,7 +169,7 @@ type ProjectLock struct {
 type ReleaseBegin struct {
 	Deploy   string            `json:"deploy"` // the deploy ID used to acquire the lock
 	Commit   string            `json:"commit,omitempty"`
-	Subject  string            `json:"subject,omitempty"` // the commit subject; older versions of orch reject this field
+	Subject  string            `json:"subject,omitempty"` // the commit subject
 	BackTo   int               `json:"back_to,omitempty"` // for a rollback, the number of the target release
 	Services []DeployedService `json:"services"`          // the services to write; the project's other jobs are included unchanged
 }

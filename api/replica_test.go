@@ -21,16 +21,13 @@ func TestJobWithCopies(t *testing.T) {
 	if err := got.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	if got.Format() != api.FormatThree {
-		t.Errorf("format %d, want %d: nodes of the second release would leave the copies behind", got.Format(), api.FormatThree)
-	}
 	if got.CopyEvery != api.Duration(time.Minute) || got.MaxPause != api.Duration(time.Second) ||
 		got.FailoverAfter != api.Duration(2*time.Minute) {
 		t.Errorf("copies each %s, pause %s, failover after %s; want 1m0s, 1s, 2m0s", got.CopyEvery, got.MaxPause, got.FailoverAfter)
 	}
 	got.Copies = 0
-	if b, err := json.Marshal(got.Spec()); err != nil || strings.Contains(string(b), "copy_every") || got.Format() == api.FormatThree {
-		t.Errorf("without copies the job is %s (%v) in format %d, want it as before there were copies", b, err, got.Format())
+	if b, err := json.Marshal(got.Spec()); err != nil || strings.Contains(string(b), "copy_every") {
+		t.Errorf("without copies the job is %s (%v), want it as before there were copies", b, err)
 	}
 }
 

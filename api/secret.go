@@ -165,9 +165,9 @@ type ValueOptions struct {
 	DryRun  bool // store nothing
 }
 
-// ValueSender is an optional interface of a [Service] that versions secret and config files together with their jobs.
+// ValueSender is the part of [Service] that versions secret and config files together with their jobs.
 type ValueSender interface {
 	// SendValue stores a secret value for a project's jobs, creating the secret if needed. It does not modify any job. The value becomes
-	// the secret's current value once a job runs successfully with it. SendValue fails with NewerRelease if any node is older than 0.5.0.
+	// the secret's current value once a job runs successfully with it.
 	SendValue(ctx context.Context, name string, value []byte, o ValueOptions) (DeployedValue, error)
 }

@@ -16,7 +16,7 @@ type StatsFilter struct {
 	Names   []string // jobs, tasks ("web.3") and attempts ("web.3@2")
 	Project string
 	Node    string // the node's ID, short ID or name
-	// Versions requests only Stats.Versions, which needs no measurement. Older versions of orch reject this option.
+	// Versions requests only Stats.Versions, which needs no measurement.
 	Versions bool
 }
 
@@ -26,7 +26,7 @@ type Stats struct {
 	Missing []MissingStats `json:"missing"` // nodes with missing statistics, sorted by name
 	// Canaries has an entry for each selected job that has canaries and a domain, sorted by name.
 	Canaries []CanaryStats `json:"canaries,omitempty"`
-	// Versions holds request counts for each version of the selected jobs, if requested. Older nodes do not count requests.
+	// Versions holds request counts for each version of the selected jobs, if requested.
 	Versions []VersionStats `json:"versions,omitempty"`
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Labels that let a job use the anonymous volumes of another job in its project. Versions up to 0.5.0 ignore them.
+// Labels that let a job use the anonymous volumes of another job in its project.
 const (
 	// LabelVolumesFrom lists the jobs whose anonymous volumes the tasks mount too, separated by commas. A name that ends with ":ro"
 	// mounts them read-only.
@@ -65,7 +65,7 @@ func (j Job) Storage(index int) (all []Storage) {
 }
 
 // AnonymousVolume returns the mount that represents an anonymous volume of the named job at target. The caller must also add target to
-// Job.Scratch. All versions store an anonymous volume as a scratch volume, and versions up to 0.5.0 also run it as one.
+// Job.Scratch. A job stores an anonymous volume as a scratch volume.
 func AnonymousVolume(job, target string) Volume {
 	return Volume{Type: "volume", Source: job + strings.ReplaceAll(target, "/", "_"), Target: target}
 }

@@ -26,6 +26,10 @@ const TokenPrefix = "orch-api-2-"
 // addition to the [Allowances].
 const AllowProcess = "process"
 
+// AllowNetworkVolumes permits NFS and CIFS volumes. Like [AllowProcess], it is valid only in [Token.Allow]: a node allows such volumes
+// unless it has [NoNetworkVolumes].
+const AllowNetworkVolumes = "network-volumes"
+
 // MaxTokens is the maximum number of tokens in a cluster.
 const MaxTokens = 1000
 
@@ -98,7 +102,7 @@ func (r TokenRequest) Validate() error {
 		bad.add("allow", "only applies to the deploy role")
 	}
 	for _, what := range r.Allow {
-		checkChoice(&bad, "allow", what, append(Allowances(), AllowProcess)...)
+		checkChoice(&bad, "allow", what, append(Allowances(), AllowNetworkVolumes, AllowProcess)...)
 	}
 	if len(r.Domains) > 0 && r.Role != DeployRole {
 		bad.add("domains", "only applies to the deploy role")
@@ -215,13 +219,21 @@ func (t Token) MayUse(j Job) error {
 	if j.Driver == AllowProcess {
 		needs = []string{AllowProcess}
 	}
-	needs = slices.DeleteFunc(needs, func(what string) bool { return what == NoNetworkVolumes || slices.Contains(t.Allow, what) })
+	if at := slices.Index(needs, NoNetworkVolumes); at >= 0 {
+		needs[at] = AllowNetworkVolumes
+	}
+
+	needs = slices.DeleteFunc(needs, func(what string) bool { return slices.Contains(t.Allow, what) })
 	if t.Role == AdminRole || len(needs) == 0 {
 		return nil
 	}
+
 	list := strings.Join(needs, ",")
-	return Errorf(Forbidden, "job %s requires %s, which can give root access to a node and is not allowed by token %s",
-		j.Name, list, t.Name).
+	risk := "root access to a node"
+	if list == AllowNetworkVolumes {
+		risk = "access to every share that a node can mount"
+	}
+	return Errorf(Forbidden, "job %s requires %s, which can give %s and is not allowed by token %s", j.Name, list, risk, t.Name).
 		WithHint("an admin can run the job, or create a token with --allow %s", list)
 }
 

@@ -29,7 +29,7 @@ type VolumeCopy struct {
 	Reason    string    `json:"reason,omitempty"` // why tasks cannot use this copy, or use a different one
 
 	// Origin records how the volume was created, which determines the removal operations that delete it: "project", "manual", "adopted" or
-	// "unknown". It is the same in all entries of a named volume. It is empty if Path is set, and in responses from older versions.
+	// "unknown". It is the same in all entries of a named volume. It is empty if Path is set.
 	Origin  string `json:"origin,omitempty"`
 	Project string `json:"project,omitempty"` // the project that used the volume first; it owns the volume if Origin is "project"
 	// DeployedFrom is where the project that last wrote to the volume was deployed from, as in the label orch.origin.
@@ -138,8 +138,8 @@ func (j Job) Images() []string {
 
 // For returns v as the task with that index mounts it: the index replaces {{.Task.Slot}} in the name of the volume.
 func (v Volume) For(index int) Volume {
-	if v.Named() || v.OfCopy() {
-		v.Source = slotMark.ReplaceAllString(v.Source, fmt.Sprint(index))
+	if (v.Named() || v.OfCopy()) && strings.Contains(v.Source, "{{") {
+		v.Source = slotMark.ReplaceAllLiteralString(v.Source, fmt.Sprint(index))
 	}
 	return v
 }

@@ -34,8 +34,8 @@ const (
 
 // Warnings about access, and about what a write replaces.
 const (
-	WarnGuardLost      WarningCode = "guard_lost"      // a domain loses an access rule
-	WarnDomainAccess   WarningCode = "domain_access"   // a domain's access rules can be bypassed, are missing, or are inherited
+	WarnGuardLost      WarningCode = "guard_lost"      // only from a node of 0.9.0; newer nodes refuse with [GuardLost]
+	WarnDomainAccess   WarningCode = "domain_access"   // a domain's access rules can be bypassed
 	WarnLoginMissing   WarningCode = "login_missing"   // a domain rejects all requests, because it has no login service
 	WarnNameTaken      WarningCode = "name_taken"      // the job takes a DNS name from a job of another project
 	WarnEgressChanged  WarningCode = "egress_changed"  // a job gains or loses access to the LAN and the internet
@@ -46,6 +46,7 @@ const (
 	WarnOtherOrigin    WarningCode = "other_origin"    // the job's project was deployed from another repository or directory
 	WarnProjectLocked  WarningCode = "project_locked"  // a deploy holds the lock of the job's project
 	WarnWorkRepeated   WarningCode = "work_repeated"   // an update makes a batch job repeat tasks that have begun
+	WarnNotBanned      WarningCode = "not_banned"      // a removed node can rejoin the cluster by itself
 	WarnNoCanary       WarningCode = "no_canary"       // an update with canaries replaces every task
 )
 

@@ -76,20 +76,3 @@ func (a *Auction) callTo(node api.NodeID) Effect {
 	call.Assumed = assumed
 	return Effect{To: node, Call: &call}
 }
-
-// limitToAssumption corrects the bid of a node that has ignored [Call.Assumed], so that it offers no capacity twice.
-func (a *Auction) limitToAssumption(node *bidder) {
-	assumed := a.lot.Assumed[node.ID]
-	if assumed == nil || node.bid.Assumed {
-		return
-	}
-
-	bid := &node.bid
-	bid.Free = assumed.Free(bid.Free)
-	remaining := Candidate{ID: node.ID, Free: bid.Free}
-	fitting := remaining.countFittingByReservation(&a.lot.Call)
-	if regular, stopFirst := bid.splitScores(); fitting < len(regular) {
-		bid.Scores = slices.Concat(regular[:fitting], stopFirst)
-		bid.Refusal = refuse(CodeNoRoom, RetryCapacity, "has no capacity left after the other planned tasks")
-	}
-}

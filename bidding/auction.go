@@ -211,7 +211,6 @@ func (a *Auction) Bid(node api.NodeID, bid Bid, callErr error, now time.Time) []
 		sender.exclusion = refusal
 	} else {
 		sender.bid = bid
-		a.limitToAssumption(sender)
 		a.dropAssignedSlots(node, bid.Taken)
 	}
 	return a.advance(now)

@@ -83,7 +83,7 @@ func accepted(slot int) []bidding.Outcome {
 
 func TestAuctionAccepted(t *testing.T) {
 	a, effects := begin(t, lot(false, 1, "x", "y", "z"), map[api.NodeID]bidding.Bid{
-		"x": bidOf(.5), "y": bidOf(.9), "z": {Wire: 1, Refusal: &api.Refusal{Code: "no_room", Reason: "full"}},
+		"x": bidOf(.5), "y": bidOf(.9), "z": {Wire: wire.MaxVersion, Refusal: &api.Refusal{Code: "no_room", Reason: "full"}},
 	})
 	aw := only(t, effects, "y", 5)
 	if a.Done() {
@@ -308,8 +308,8 @@ func TestBadBidsAreRefused(t *testing.T) {
 	for name, bid := range map[string]bidding.Bid{
 		"rising":                 bidOf(.1, .2),
 		"more copies than slots": bidOf(.2, .1),
-		"a slot not on offer":    {Wire: 1, Scores: []float64{.5}, StopFirst: []int{9}},
-		"taken, not on offer":    {Wire: 1, Scores: []float64{.5}, Taken: map[int]uint64{9: 1}},
+		"a slot not on offer":    {Wire: wire.MaxVersion, Scores: []float64{.5}, StopFirst: []int{9}},
+		"taken, not on offer":    {Wire: wire.MaxVersion, Scores: []float64{.5}, Taken: map[int]uint64{9: 1}},
 		"another wire":           {Wire: wire.MaxVersion + 1, Scores: []float64{.5}},
 	} {
 		a, effects := begin(t, lot(false, 1, "x"), map[api.NodeID]bidding.Bid{"x": bid})

@@ -36,6 +36,9 @@ func (c Claim) key() []byte {
 	return strconv.AppendUint(slotPrefix(c.Job, c.Incarnation, c.Slot), c.Epoch, 10)
 }
 
+// MaxNodeTasks is how many tasks one node accepts. Reservations do not bound their number, since they can be tiny or zero.
+const MaxNodeTasks = 2000
+
 // NoNodeLimit is the [NodeLimit] of a job that may have any number of tasks on a node.
 const NoNodeLimit = math.MaxInt
 
@@ -96,6 +99,7 @@ func transport(p api.Port) string { return cmp.Or(p.Protocol, "tcp") }
 type Ledger struct {
 	capacity api.Resources
 	used     api.Resources
+	count    int          // of claims
 	claims   *iradix.Tree // by Claim.key
 	ports    *iradix.Tree // portClaims, by portKey
 }
@@ -136,6 +140,8 @@ func (l Ledger) With(claims ...Claim) Ledger {
 			result.used = result.used.Sub(existing.Resources)
 			claim.Resources = claim.Resources.Max(existing.Resources)
 			claim.Ports = slices.Concat(existing.Ports, claim.Ports)
+		} else {
+			result.count++
 		}
 
 		result.used = result.used.Add(claim.Resources)
@@ -165,6 +171,7 @@ func (l Ledger) withoutPrefix(prefix []byte) Ledger {
 	result.claims.Root().WalkPrefix(prefix, func(key []byte, value any) (stop bool) {
 		claim := value.(Claim)
 		result.used = result.used.Sub(claim.Resources)
+		result.count--
 		for _, port := range claim.Ports {
 			result.ports, _, _ = result.ports.Delete(portKey(port, key))
 		}
@@ -191,6 +198,8 @@ func (l Ledger) CheckFit(claim Claim) *api.Refusal {
 	if value, ok := ledger.claims.Get(key); ok {
 		existing := value.(Claim)
 		need = nonNegative(need.Sub(existing.Resources))
+	} else if refusal := ledger.checkTaskCount(0); refusal != nil {
+		return refusal
 	}
 	if refusal := ledger.checkFreeCapacity(need); refusal != nil {
 		return refusal
@@ -233,6 +242,14 @@ func (l Ledger) countSiblings(claim Claim) int {
 // refuseMaxPerNode returns the refusal for a claim that would exceed its job's per-node task limit.
 func refuseMaxPerNode(c Claim) *api.Refusal {
 	return refuse(CodeMaxPerNode, RetryCapacity, "has reached the per-node limit of %d for %s", c.MaxPerNode, c.Job)
+}
+
+// checkTaskCount returns nil if the node may have another task after the given number of additional ones, and a refusal otherwise.
+func (l Ledger) checkTaskCount(additional int) *api.Refusal {
+	if l.count+additional < MaxNodeTasks {
+		return nil
+	}
+	return refuse(CodeNoRoom, RetryCapacity, "has reached the limit of %d tasks on one node", MaxNodeTasks)
 }
 
 // checkFreeCapacity returns nil if the needed resources are free, or else a refusal that names the shortage. The refusal

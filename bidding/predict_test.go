@@ -77,22 +77,17 @@ func TestTheRecordGivesEachWinner(t *testing.T) {
 
 // The node has capacity for three tasks, of which an earlier dry run has taken that of two.
 func TestDryAuctionCountsAssumedTasks(t *testing.T) {
-	for _, isOlder := range []bool{false, true} {
-		l := lot(false, 3, "a")
-		l.Dry = true
-		l.Assumed = map[api.NodeID]*bidding.Assumption{"a": {Started: []bidding.AssumedClaim{{Job: "db", Resources: mem(2)}}}}
+	l := lot(false, 3, "a")
+	l.Dry = true
+	l.Assumed = map[api.NodeID]*bidding.Assumption{"a": {Started: []bidding.AssumedClaim{{Job: "db", Resources: mem(2)}}}}
 
-		a := bidding.NewAuction(l, &bidding.Sequence{})
-		sent := *a.Start(start)[0].Call
-		if isOlder {
-			sent.Assumed = nil
-		}
-		a.Bid("a", bidding.MakeBid(sent, node("a", api.Resources{CPUs: 1000, Memory: 3 << 20})), nil, start)
-		if got := len(a.Result().Placed); got != 1 {
-			t.Errorf("older node %t: got %d placed tasks, want 1", isOlder, got)
-		}
-		if got := a.Record(start).Awards[0].Outcome; got != "planned" {
-			t.Errorf("older node %t: got outcome %q, want planned", isOlder, got)
-		}
+	a := bidding.NewAuction(l, &bidding.Sequence{})
+	sent := *a.Start(start)[0].Call
+	a.Bid("a", bidding.MakeBid(sent, node("a", api.Resources{CPUs: 1000, Memory: 3 << 20})), nil, start)
+	if got := len(a.Result().Placed); got != 1 {
+		t.Errorf("got %d placed tasks, want 1", got)
+	}
+	if got := a.Record(start).Awards[0].Outcome; got != "planned" {
+		t.Errorf("got outcome %q, want planned", got)
 	}
 }

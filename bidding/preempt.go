@@ -91,7 +91,7 @@ func (b Bidder) lacksOnlyCapacity(claim Claim, precedingInstances int) bool {
 	}
 
 	tasks := b.Ledger.countSiblings(claim) + precedingInstances
-	if claim.isAtNodeLimit(tasks) {
+	if claim.isAtNodeLimit(tasks) || b.Ledger.checkTaskCount(precedingInstances) != nil {
 		return false
 	}
 	if b.withholdsCapacity(precedingInstances) {

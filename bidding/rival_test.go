@@ -17,8 +17,7 @@ func TestRivalPause(t *testing.T) {
 		{"no rival", []*api.Refusal{refuseTemporarily(time.Minute, CodeExcluded, "failed")}, 0},
 		{"the latest call counts", []*api.Refusal{left(3 * time.Second), left(2 * time.Second)}, 3 * time.Second},
 		{"expired since the bid", []*api.Refusal{left(-time.Second)}, time.Millisecond},
-		{"one second left", []*api.Refusal{left(time.Second)}, 1001 * time.Millisecond},
-		{"an older node", []*api.Refusal{refuseTemporarily(time.Second, CodeRival, "rival")}, RivalWindow},
+		{"one second left", []*api.Refusal{left(time.Second)}, time.Second},
 	} {
 		var slot UnplacedSlot
 		for _, refusal := range tt.refusals {

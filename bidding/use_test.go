@@ -20,9 +20,9 @@ func TestBidCountsUse(t *testing.T) {
 		use  bidding.Use
 		want string
 	}{
-		"beside an older node": {0, bidding.Use{Excess: 900 << 20}, "0.98 "},
-		"nothing is measured":  {16 << 20, bidding.Use{}, "0.98 "},
-		"a large task":         {512 << 20, bidding.Use{Excess: 256 << 20}, "0.25 256MiB of 1GiB in use, the task is expected to use 512MiB"},
+		"a call without a size": {0, bidding.Use{Excess: 900 << 20}, "0.98 "},
+		"nothing is measured":   {16 << 20, bidding.Use{}, "0.98 "},
+		"a large task":          {512 << 20, bidding.Use{Excess: 256 << 20}, "0.25 256MiB of 1GiB in use, the task is expected to use 512MiB"},
 		"a full node still bids": {
 			16 << 20, bidding.Use{Other: 1 << 30}, "0.00 1GiB of 1GiB in use (1GiB outside orch), not enough for a task of 16MiB"},
 	} {

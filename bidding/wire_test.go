@@ -76,7 +76,7 @@ func TestDecodeRefuses(t *testing.T) {
 		"stop first without scores":      func(m *messages) { m.bid.StopFirst = []int{1} },
 		"answer for a slot below 0":      func(m *messages) { m.answer.Slots = []bidding.AnswerSlot{{Slot: -1}} },
 	} {
-		m := messages{someCall(), someAward(), bidding.Bid{Wire: 1}, bidding.Answer{Wire: 1}}
+		m := messages{someCall(), someAward(), bidding.Bid{Wire: wire.MaxVersion}, bidding.Answer{Wire: wire.MaxVersion}}
 		testkit.Must(t, decode(m))
 		change(&m)
 		if err := decode(m); !errors.Is(err, bidding.ErrMalformed) {
@@ -105,8 +105,8 @@ func TestLargestMessagesFit(t *testing.T) {
 	j := process("web", api.Resources{})
 	c := call(j, upTo(api.MaxReplicas)...)
 	bid := bidding.MakeBid(c, node("n1", mem(1)))
-	if len(bid.Scores) != api.MaxReplicas {
-		t.Fatalf("%d scores, want %d: the job needs nothing", len(bid.Scores), api.MaxReplicas)
+	if len(bid.Scores) != bidding.MaxNodeTasks {
+		t.Fatalf("%d scores, want %d: the job needs nothing", len(bid.Scores), bidding.MaxNodeTasks)
 	}
 	if b, fits := encoded(t, bid); !fits {
 		t.Errorf("a bid for %d slots is %d bytes, want at most %d", api.MaxReplicas, len(b), wire.MaxFrame)
@@ -125,7 +125,7 @@ func TestLargestMessagesFit(t *testing.T) {
 
 func FuzzDecode(f *testing.F) {
 	for _, m := range []any{someCall(), someAward(), bidding.MakeBid(someCall(), node("n1", mem(9))),
-		bidding.Answer{Wire: 1, Slots: []bidding.AnswerSlot{{Slot: 1}}}} {
+		bidding.Answer{Wire: wire.MaxVersion, Slots: []bidding.AnswerSlot{{Slot: 1}}}} {
 		b, _ := encoded(f, m)
 		f.Add(b)
 	}

@@ -144,9 +144,9 @@ func TestSyncRefusesAnotherProtocol(t *testing.T) {
 	for name, m := range map[string]gossip.SyncMessage{
 		"no hello": {Last: true},
 		"a later":  {Hello: &gossip.Hello{Min: 9, Max: 12, Boot: "x"}, Last: true},
-		"no boot":  {Hello: &gossip.Hello{Min: 1, Max: 1}, Last: true},
+		"no boot":  {Hello: &gossip.Hello{Min: 1, Max: 9}, Last: true},
 		"gave up":  {Error: "the disk is full"},
-		"no last":  {Hello: &gossip.Hello{Min: 1, Max: 1, Boot: "x"}},
+		"no last":  {Hello: &gossip.Hello{Min: 1, Max: 9, Boot: "x"}},
 	} {
 		s := tableOf(testStart).AnswerSync(testStart, gossip.SyncArgs{Peer: "p", Boot: "b"})
 		if _, err := s.Step(testStart, m); !errors.Is(err, gossip.ErrProtocol) {
@@ -159,11 +159,11 @@ func TestSyncRefusesAnotherProtocol(t *testing.T) {
 }
 
 func FuzzSyncFrame(f *testing.F) {
-	f.Add([]byte(`{"hello":{"min":1,"max":1,"boot":"b","digest":"00"},"last":true}`),
+	f.Add([]byte(`{"hello":{"min":1,"max":9,"boot":"b","digest":"00"},"last":true}`),
 		[]byte(`{"picked":"","heads":[{"k":"j/x","s":{"a":1,"w":"w"}}],"last":true}`))
 	f.Add([]byte(`{"hello":{"min":1,"max":9,"boot":"b","floor":5},"last":true}`),
 		[]byte(`{"wants":[{"k":"j/web","u":true}],"records":[{"k":"a/web/7/1","s":{"a":1,"w":"w"},"t":0}],"last":true}`))
-	f.Add([]byte(`{"hello":{"min":1,"max":1,"boot":"b"},"equal":true,"last":true}`),
+	f.Add([]byte(`{"hello":{"min":1,"max":9,"boot":"b"},"equal":true,"last":true}`),
 		[]byte(`{"refused":["j/web"],"done":true,"last":true}`))
 	f.Add([]byte(`{"error":"no"}`), []byte(`[]`))
 	f.Fuzz(func(t *testing.T, first, second []byte) {

@@ -15,21 +15,16 @@ const none = -1
 // cluster is a tree with what it was made from.
 type cluster struct {
 	gossip.Tree[int]
-	nodes  []int
-	leaves map[int]bool // the nodes that do not forward
+	nodes []int
 }
 
-// newCluster returns n nodes in random order, of which the given number do not forward.
-func newCluster(rng *rand.Rand, n, leaves int) cluster {
-	c := cluster{nodes: rng.Perm(n), leaves: map[int]bool{}}
-	for _, id := range rng.Perm(n)[:leaves] {
-		c.leaves[id] = true
-	}
-	c.Tree = gossip.NewTree(c.nodes, func(id int) bool { return !c.leaves[id] })
-	return c
+// newCluster returns n nodes in random order.
+func newCluster(rng *rand.Rand, n int) cluster {
+	nodes := rng.Perm(n)
+	return cluster{gossip.NewTree(nodes), nodes}
 }
 
-// eachCluster calls f with clusters of the sizes at which a level of the tree fills up, and of random ones, with and without leaves.
+// eachCluster calls f with clusters of the sizes at which a level of the tree fills up, and of random ones.
 func eachCluster(f func(c cluster, rng *rand.Rand)) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	sizes := []int{1, 2, 11, 12, 111, 112, 1111}
@@ -37,16 +32,14 @@ func eachCluster(f func(c cluster, rng *rand.Rand)) {
 		sizes = append(sizes, 1+rng.IntN(200))
 	}
 	for _, n := range sizes {
-		for _, leaves := range []int{0, rng.IntN(n), n - 1} {
-			f(newCluster(rng, n, leaves), rng)
-		}
+		f(newCluster(rng, n), rng)
 	}
 }
 
-// forwarders returns some nodes that forward: the root, the last, and up to 20 random ones.
-func (c cluster) forwarders() []int {
-	ids := slices.DeleteFunc(slices.Clone(c.nodes), func(id int) bool { return c.leaves[id] })
-	return append(ids[:min(20, len(ids)):min(20, len(ids))], slices.Min(ids), slices.Max(ids))
+// sample returns some nodes: up to 20 random ones, the root and the last.
+func (c cluster) sample() []int {
+	random := slices.Clone(c.nodes[:min(20, len(c.nodes))])
+	return append(random, slices.Min(c.nodes), slices.Max(c.nodes))
 }
 
 // spread has each node send a record to its targets when it first gets it. The node down gets and sends nothing. spread returns how
@@ -70,11 +63,11 @@ func (c cluster) spread(writer, down int) (copies map[int]int, hops int) {
 
 func TestReachesEachNodeOnce(t *testing.T) {
 	eachCluster(func(c cluster, _ *rand.Rand) {
-		for _, writer := range c.forwarders() {
+		for _, writer := range c.sample() {
 			copies, _ := c.spread(writer, none)
 			for _, id := range c.nodes {
 				if got := copies[id]; got != 1 {
-					t.Fatalf("%d nodes, %d leaves, writer %d: node %d got %d copies, want 1", len(c.nodes), len(c.leaves), writer, id, got)
+					t.Fatalf("%d nodes, writer %d: node %d got %d copies, want 1", len(c.nodes), writer, id, got)
 				}
 			}
 		}
@@ -83,8 +76,8 @@ func TestReachesEachNodeOnce(t *testing.T) {
 
 func TestBypassesUnreachableNode(t *testing.T) {
 	eachCluster(func(c cluster, rng *rand.Rand) {
-		writers := c.forwarders()
-		for _, down := range slices.Concat(writers, c.nodes[:1]) {
+		writers := c.sample()
+		for _, down := range writers {
 			writer := writers[rng.IntN(len(writers))]
 			if writer == down {
 				continue
@@ -92,25 +85,21 @@ func TestBypassesUnreachableNode(t *testing.T) {
 			copies, _ := c.spread(writer, down)
 			for _, id := range c.nodes {
 				if id != down && copies[id] == 0 {
-					t.Fatalf("%d nodes, %d leaves, writer %d, node %d down: node %d got no copy, want one",
-						len(c.nodes), len(c.leaves), writer, down, id)
+					t.Fatalf("%d nodes, writer %d, node %d down: node %d got no copy, want one",
+						len(c.nodes), writer, down, id)
 				}
 			}
 		}
 	})
 }
 
-// A node has a parent, Degree children that forward, and an even share of the leaves at most. A leaf sends nothing.
+// A node has a parent, and at most TreeDegree children.
 func TestDegreeIsBounded(t *testing.T) {
 	eachCluster(func(c cluster, _ *rand.Rand) {
-		forwarders := len(c.nodes) - len(c.leaves)
+		const want = 1 + gossip.TreeDegree
 		for _, id := range c.nodes {
-			want := 1 + gossip.TreeDegree + (len(c.leaves)+forwarders-1)/forwarders
-			if c.leaves[id] {
-				want = 0
-			}
 			if got := len(c.Targets(id, none, func(int) bool { return true })); got > want {
-				t.Fatalf("%d nodes, %d leaves: node %d has %d targets, want at most %d", len(c.nodes), len(c.leaves), id, got, want)
+				t.Fatalf("%d nodes: node %d has %d targets, want at most %d", len(c.nodes), id, got, want)
 			}
 		}
 	})
@@ -118,8 +107,8 @@ func TestDegreeIsBounded(t *testing.T) {
 
 func TestHops(t *testing.T) {
 	for n, want := range map[int]int{11: 2, 111: 4, 1111: 6} {
-		c, got := newCluster(rand.New(rand.NewPCG(1, 2)), n, 0), 0
-		for _, writer := range c.forwarders() {
+		c, got := newCluster(rand.New(rand.NewPCG(1, 2)), n), 0
+		for _, writer := range c.sample() {
 			_, hops := c.spread(writer, none)
 			got = max(got, hops)
 		}
@@ -131,7 +120,7 @@ func TestHops(t *testing.T) {
 
 func TestOrderOfNodesDoesNotMatter(t *testing.T) {
 	eachCluster(func(c cluster, _ *rand.Rand) {
-		sorted := gossip.NewTree(slices.Sorted(slices.Values(c.nodes)), func(id int) bool { return !c.leaves[id] })
+		sorted := gossip.NewTree(slices.Sorted(slices.Values(c.nodes)))
 		all := func(int) bool { return true }
 		for _, id := range c.nodes {
 			if got, want := c.Targets(id, none, all), sorted.Targets(id, none, all); !slices.Equal(got, want) {

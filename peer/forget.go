@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -16,6 +17,11 @@ const (
 	forgetEvery = time.Second
 	// recordWait is how long a node that acts waits for the member record of an absent node.
 	recordWait = time.Minute
+	// The pause between two calls of a node that a minority has removed is the age of the removal divided by recallShare, within
+	// these limits.
+	recallShare    = 60
+	minRecallPause = 10 * time.Second
+	maxRecallPause = 10 * time.Minute
 )
 
 // forgetRemoved has gossip stop calling absent nodes that are no members, until ctx ends. The table has the removal of such a
@@ -31,7 +37,7 @@ func (p *Peer) forgetRemoved(ctx context.Context) error {
 			r, known := p.state.Table.Get(record.MemberKey(api.NodeID(id)))
 			since, before := was[id]
 			switch {
-			case known && r.Removed:
+			case known && r.Removed, p.state.IsBanned(api.NodeID(id)):
 				p.state.Membership.Remove(id)
 			case known || !p.knowsAllMembers():
 			case !before:
@@ -42,6 +48,37 @@ func (p *Peer) forgetRemoved(ctx context.Context) error {
 				p.state.Membership.Forget(id)
 			}
 		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C():
+		}
+	}
+}
+
+// recallUnbanned keeps calling the nodes that a minority has removed, until ctx ends. They may be the majority of a partition, and may
+// have banned this node. They no longer call it then, so this node would never find out.
+func (p *Peer) recallUnbanned(ctx context.Context) error {
+	calledAt := map[string]time.Time{} // by the key of the removal
+	tick := timing.NewTicker(minRecallPause)
+	defer tick.Stop()
+
+	for {
+		var due []string
+		p.state.Table.Range(record.RemovalPrefix, func(r gossip.Record) bool {
+			removal, _ := record.DecodeRemoval(r) // the index logs an unreadable record
+			pause := min(time.Since(time.UnixMilli(r.Time))/recallShare, maxRecallPause)
+			mayAnswer := removal.Is(record.Unbanned) && removal.Recall != "" && removal.Secret == p.state.Config.Secret.ID()
+			if mayAnswer && time.Since(calledAt[r.Key]) >= pause {
+				calledAt[r.Key] = time.Now()
+				due = append(due, removal.Recall)
+			}
+			return true
+		})
+		if len(due) > 0 && !p.state.IsBanned(p.ID) {
+			p.state.Membership.Recall(ctx, due)
+		}
+
 		select {
 		case <-ctx.Done():
 			return nil

@@ -139,15 +139,15 @@ func TestFullTable(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 1}, func(t *testing.T, c *peertest.Cluster) {
 		n := c.Nodes[0]
 		n.Stop()
-		c.MaxRecords, c.Retention = 8, 2*time.Minute
+		c.MaxRecords, c.Retention = 9, 2*time.Minute
 		n.Start()
 		c.Settle(time.Minute, n)
-		c.Submit(n, peertest.Service("web", 2)) // 3 records, and the node itself has one
+		c.Submit(n, peertest.Service("web", 2)) // 3 records, and the node and the isolation setting have one each
 		c.Settle(time.Minute, n)
 		for i := range 4 {
 			c.Submit(n, peertest.Service(fmt.Sprint("fill", i), 0))
 		}
-		c.Refused(api.TableFull, "8 of 8 records")(n.Agent.Submit(t.Context(), peertest.Service("more", 0), api.WriteOptions{}))
+		c.Refused(api.TableFull, "9 of 9 records")(n.Agent.Submit(t.Context(), peertest.Service("more", 0), api.WriteOptions{}))
 		alarmed := func() bool { return strings.Contains(n.Alarms(), "table_full ") }
 		c.Within(10*time.Second, "the alarm is raised", peertest.Is(alarmed, true))
 		c.Scale(n, "web", 1)

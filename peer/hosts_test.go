@@ -38,6 +38,9 @@ func (networklessDriver) Resolvers() []string                             { retu
 // withNetworkless runs the job "old" on each of three nodes. It then restarts the last one as the largest node, without a task network.
 func withNetworkless(t *testing.T, kind error, bug planted.Bug, test func(*testing.T, *peertest.Cluster, *peertest.Node)) {
 	peertest.Test(t, peertest.Options{Nodes: 3, Driver: "docker", Tunnels: true}, func(t *testing.T, c *peertest.Cluster) {
+		// In an isolated cluster, the node would run no containers.
+		c.Did(c.Nodes[0].Agent.SetIsolation(t.Context(), api.Isolation{Isolated: new(false)}))
+
 		old := peertest.Container("old", "old", 3)
 		old.MaxPerNode = 1
 		c.Run(time.Minute, old)

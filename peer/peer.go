@@ -27,7 +27,7 @@ import (
 // Config configures a node. Its fields are described in package state.
 type Config = state.Config
 
-// Peer is one node. It implements [api.Service], and the optional interfaces beside it, through the embedded parts.
+// Peer is one node. It implements [api.Service] through the embedded parts.
 type Peer struct {
 	*requests.Requests
 	*requests.LogServer
@@ -129,7 +129,7 @@ func (p *Peer) Run(ctx context.Context) error {
 	conditions := func() []alerts.Condition { return slices.Concat(p.Manager.Conditions(), p.AddressConditions()) }
 	watch := func(ctx context.Context) error { return p.Monitor.Run(ctx, conditions) }
 	work := newLayer(ctx, p.loop.Run, p.Manager.Run, p.Network.Run, watch, p.quarantine.Run, p.WatchSecret,
-		p.state.Reseal, p.state.WatchLoss, p.forgetRemoved, p.state.WatchDisk, p.countOldAgents)
+		p.state.Reseal, p.state.WatchLoss, p.state.WatchBans, p.forgetRemoved, p.recallUnbanned, p.state.WatchDisk, p.countOldAgents)
 	stopAddresses := p.KeepAddresses()
 	asked, left := false, false
 	select {

@@ -23,17 +23,21 @@ var scheduleRoom = api.Resources{CPUs: 6000, Memory: 8 << 30}
 // not, and that all nodes agree.
 //
 // ORCH_BUBBLE_SEED is the first seed, and ORCH_BUBBLE_RUNS is how many seeds run; with only the
-// first of them set, one seed runs. A seed always makes the same schedule, at the same virtual
+// first of them set, one seed runs, and with neither, none. A seed always makes the same schedule, at the same virtual
 // times. But the order in which goroutines run differs, so it may take some runs to see a failure
 // again. (scenarios/sim repeats its runs exactly. This test runs the real program, with its disks.)
 func TestClusterRandom(t *testing.T) {
-	first, runs := uint64(1), 12
+	first, runs := uint64(1), 0
 	if n, err := strconv.ParseUint(os.Getenv("ORCH_BUBBLE_SEED"), 10, 64); err == nil {
 		first, runs = n, 1
 	}
 	if n, err := strconv.Atoi(os.Getenv("ORCH_BUBBLE_RUNS")); err == nil {
 		runs = n
 	}
+	if runs == 0 {
+		t.Skip("draws random steps; make test-random runs it")
+	}
+
 	for seed := first; seed < first+uint64(runs); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := draw(seed)

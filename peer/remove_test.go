@@ -55,7 +55,7 @@ func countCalls(c *peertest.Cluster, target *peertest.Node) *atomic.Int64 {
 }
 
 // Nobody calls a removed node, although it is a seed of all: neither those that heard of the removal, nor one that was off
-// meanwhile, nor any after a restart. It can still come back by itself.
+// meanwhile, nor any after a restart. It can still come back by itself, since two of four nodes cannot ban it.
 func TestClusterDoesNotCallRemovedNode(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 4}, func(t *testing.T, c *peertest.Cluster) {
 		dead, asked, off := c.Nodes[0], c.Nodes[1], c.Nodes[3]

@@ -53,7 +53,7 @@ func blogJob(name string) api.Job {
 	return j
 }
 
-// failAsNamed makes a container fail as its image says. The mount error is unfiltered, as older nodes store it.
+// failAsNamed makes a container fail as its image says. The mount error is unfiltered, as earlier releases have stored it.
 func failAsNamed(spec runtime.Spec) fake.Behaviour {
 	b := fake.Behaviour{Output: []string{markLog}}
 	switch spec.Image {

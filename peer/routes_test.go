@@ -23,8 +23,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
-// A Peer gets its methods from embedded parts. If two of them have a method of the same name, it has neither, and
-// loses an optional interface without a word from the compiler.
+// A Peer gets its methods from embedded parts. If two of them have a method of the same name, it has neither, and the compiler does not
+// notice that for the methods outside api.Service.
 func TestNodeSupportsEveryRoute(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 1, Tunnels: true}, func(t *testing.T, c *peertest.Cluster) {
 		c.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Webhooks = peertest.OutsideService(http.NotFound) })
@@ -33,12 +33,10 @@ func TestNodeSupportsEveryRoute(t *testing.T) {
 			t.Errorf("the node does not support %s: %s", id, why)
 		}
 
-		// These handlers check the request before they look for their interface.
+		// This handler checks the request before it looks for its method.
 		bare := unsupportedRoutes(t, struct{ api.Service }{agent.Peer}, agent.View)
-		for _, id := range []string{"addReceiver", "forwardPort", "loadImage", "setDomainSettings", "verifyVolume"} {
-			if bare[id] == "" {
-				t.Errorf("%s is supported without optional interfaces, so its request proves nothing", id)
-			}
+		if bare["forwardPort"] == "" {
+			t.Error("forwardPort is supported without its method, so its request proves nothing")
 		}
 	})
 }

@@ -1,5 +1,10 @@
 package runtime
 
+import (
+	"context"
+	"net/netip"
+)
+
 // DiskDriver is a Driver that keeps images and volumes outside the node's data directory.
 type DiskDriver interface {
 	Driver
@@ -21,6 +26,13 @@ type RemoteDriver interface {
 	Driver
 	// IsRemote reports whether they do. It is false until Check has succeeded.
 	IsRemote() bool
+}
+
+// PortDriver is a Driver whose engine may restrict published ports to one address by default.
+type PortDriver interface {
+	Driver
+	// DefaultHostIP returns that address, or the zero Addr if the engine publishes ports on all addresses.
+	DefaultHostIP(ctx context.Context) (netip.Addr, error)
 }
 
 // SELinuxDriver is a Driver whose engine may confine containers with SELinux.

@@ -15,6 +15,12 @@ type Filterer interface {
 	SetFilter(ctx context.Context, f Filter) error
 }
 
+// A FilterPredictor is a [Filterer] that finds most obstacles without opening the network of the tasks, which takes seconds.
+type FilterPredictor interface {
+	// PredictFilter returns why CanFilter is going to fail, or nil if it has found no reason. It changes nothing.
+	PredictFilter(ctx context.Context) error
+}
+
 // ErrNetworkNotOpen is the error of a Filterer until OpenNetwork has succeeded, or has found that the tasks get no network.
 var ErrNetworkNotOpen = errors.New("the task network is not ready yet")
 

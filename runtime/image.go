@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Image is an image that an engine has. Nodes of 0.5.0 and earlier send only the first four fields.
+// Image is an image that an engine has.
 type Image struct {
 	ID      string   `json:"id"`                // "sha256:…"; image stores give the same image different IDs
 	Size    int64    `json:"size"`              // in bytes, unpacked
@@ -115,7 +115,6 @@ type ListedImage struct {
 	OtherIDs   []string `json:"other_ids,omitempty"`  // as in [Image]
 	Unverified bool     `json:"unverified,omitempty"` // the engine may have made up the Digests
 
-	// Nodes of 0.8.0 and earlier send neither of these.
 	PulledFor []string  `json:"pulled_for,omitempty"` // the tags for which this is the last image that the node has fetched
 	PushedAt  time.Time `json:"pushed_at,omitzero"`   // when a transfer between nodes last moved a tag to it
 }

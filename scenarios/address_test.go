@@ -12,7 +12,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 )
 
 // A host is a machine without a docker engine, made of namespaces: it has a name, processes and
@@ -117,7 +116,7 @@ func reboot(hosts ...*host) {
 func allList(t testing.TB, hosts []*host, want ...string) {
 	t.Helper()
 	for _, h := range hosts {
-		eventually(t.Context(), t, fmt.Sprintf("%s sees %q", h.name, want), 40*time.Second, func(context.Context) error {
+		eventually(t.Context(), t, fmt.Sprintf("%s sees %q", h.name, want), patience, func(context.Context) error {
 			out, err := h.types("orch nodes --filter status=ready --format '{{.Name}} {{.Address}}'")
 			if got := strings.Join(strings.Fields(out), " "); err == nil && got != strings.Join(want, " ") {
 				err = errors.New(got)

@@ -74,7 +74,7 @@ func (o onCall) seesEnd(ended api.Alert) {
 
 func (o onCall) seesNo(what string, on []*lab.Node, matches func(api.Alert) bool) {
 	o.t.Helper()
-	eventually(o.ctx, o.t, "there is no "+what, 2*time.Minute, func(ctx context.Context) error {
+	eventually(o.ctx, o.t, "there is no "+what, patience, func(ctx context.Context) error {
 		for _, n := range on {
 			all, err := n.Service().(api.Alerter).Alerts(ctx)
 			if i := slices.IndexFunc(all, matches); i >= 0 {
@@ -136,7 +136,7 @@ func TestAlertsOfJobs(t *testing.T) {
 		submit(ctx, t, first, job)
 		a := quiet(t, o.sees("task_crashing/crash", "keeps crashing"))
 		o.follows(a, output)
-		awaitTask(ctx, t, last, "crash.0", time.Minute, func(now api.Task) bool { return now.State == api.Running && now.Failures > 0 })
+		awaitTask(ctx, t, last, "crash.0", patience, func(now api.Task) bool { return now.State == api.Running && now.Failures > 0 })
 		all, err := o.alerter().Alerts(ctx)
 		if !slices.ContainsFunc(all, func(b api.Alert) bool { return b.ID == a.ID && b.Since.Equal(a.Since) }) {
 			t.Errorf("while its next attempt runs, the alerts are %+v (%v), want %+v", all, err, a)
@@ -163,7 +163,7 @@ func TestAlertsOfJobs(t *testing.T) {
 	run("updates", func(t *testing.T, o onCall) {
 		job := sleeper("web", 2)
 		job.Restart.Attempts = 0
-		place(ctx, t, l, first, job, time.Minute)
+		place(ctx, t, l, first, job, patience)
 		bad := func() api.Alert {
 			o.types(6, "update", "web", "--", "sh", "-c", "exit 3")
 			return o.sees("rolled_back/web", "was rolled back")
@@ -175,13 +175,13 @@ func TestAlertsOfJobs(t *testing.T) {
 			t.Errorf("the dismissal ends %+v (%v), want %s", ended, err, a.ID)
 		}
 		o.seesNone("job web")
-		settle(ctx, t, l, "web", 2, time.Minute)
+		settle(ctx, t, l, "web", 2, patience)
 		bad()
-		settle(ctx, t, l, "web", 2, time.Minute)
+		settle(ctx, t, l, "web", 2, patience)
 
 		o.types(0, "update", "-d", "web", "--", "sleep", "2d")
 		o.seesNone("job web")
-		eventually(ctx, t, "the good update ends", 2*time.Minute, func(ctx context.Context) error {
+		eventually(ctx, t, "the good update ends", patience, func(ctx context.Context) error {
 			all, err := o.alerter().Alerts(ctx)
 			if i := slices.IndexFunc(all, func(a api.Alert) bool { return a.Job == "web" }); i >= 0 || err != nil {
 				t.Errorf("during a good update, the alerts are %+v (%v)", all, err)

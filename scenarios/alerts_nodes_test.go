@@ -89,7 +89,7 @@ func TestAlertsOfDiskAndDeadNode(t *testing.T) {
 
 	jobs := []string{"a", "b", "c", "d"}
 	for _, name := range jobs {
-		place(ctx, t, l, n1, onlyOn(n3, sleeper(name, 2)), 30*time.Second)
+		place(ctx, t, l, n1, onlyOn(n3, sleeper(name, 2)), patience)
 	}
 	must(t, l.KillHost(ctx, n3))
 	says(t, "the command", user.follows(ctx, api.AlertNodeAway, 0, "node n3", "8 tasks"), "a.0", "d.1", "n3 failed")
@@ -115,7 +115,7 @@ func TestAlertOfBrokenLink(t *testing.T) {
 	_, l := startLab(t, 3, lab.Config{Network: true})
 
 	// The alert takes 90 s if only one end reports the link, and a repaired link is probed every 45 s.
-	ctx := deadline(t, 2*patience)
+	ctx := deadline(t, 3*patience)
 	user := onlookerAt(t, l.Nodes()[0])
 	user.awaits(ctx)
 	must(t, l.Cut(ctx, &lab.Cut{From: l.Nodes()[1:2], To: l.Nodes()[2:], BothWays: true, Loss: lab.Refusal}))
@@ -126,15 +126,15 @@ func TestAlertOfBrokenLink(t *testing.T) {
 	user.awaits(ctx)
 }
 
-// TestAlertsOfVersionsAndTwin has a node of the third release, which sends no reports. In place of waiting for a day, it moves back the
+// TestAlertsOfVersionsAndTwin has a node of the latest release. In place of waiting for a day, it moves back the
 // time that one node has stored.
 func TestAlertsOfVersionsAndTwin(t *testing.T) {
 	parallelLong(t)
-	third := releasetest.V03.Binary(t)
+	released := releasetest.Latest.Binary(t)
 	var upgraded atomic.Bool
 	ctx, l := startLab(t, 3, lab.Config{BinaryOf: func(node string) string {
 		if node == "n3" && !upgraded.Load() {
-			return third
+			return released
 		}
 		return ""
 	}})

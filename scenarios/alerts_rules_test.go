@@ -35,7 +35,7 @@ func TestCrashLoopFiresTheRule(t *testing.T) {
 
 	var scrapes [][]string // from the first one with an alert on
 	named := map[string]bool{}
-	eventually(ctx, t, "the alert outlasts a move of its task", 2*time.Minute, func(ctx context.Context) error {
+	eventually(ctx, t, "the alert outlasts a move of its task", patience, func(ctx context.Context) error {
 		alerts, err := from.Service().(api.Alerter).Alerts(ctx)
 		testkit.Must(t, err)
 		for _, a := range alerts {

@@ -18,6 +18,7 @@ import (
 // TestRetriesDuringAStall stops an agent for so long that the others close its connections. The requests that it then finds in its
 // sockets were retried elsewhere, and their connections are still open, as behind a proxy. Virtual time cannot stop a process.
 func TestRetriesDuringAStall(t *testing.T) {
+	historytest.SkipUnlessWanted(t)
 	parallel(t)
 	ctx, l := startLab(t, 4, roomy())
 	awaitActing(ctx, t, l)

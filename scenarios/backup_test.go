@@ -25,7 +25,8 @@ func TestBackupOfLastRelease(t *testing.T) {
 
 func backUpBeside(t *testing.T, release releasetest.Release) {
 	parallel(t)
-	ctx, old, _ := startOld(t, release.Binary(t))
+	ctx, released := startReleased(t, 3, release)
+	old := released.Lab
 	live := old.Nodes()[1]
 	must(t, live.Service().SetSecret(ctx, "password", []byte("hunter2")))
 	place(ctx, t, old, live, sleeper("web", 2), patience)
@@ -69,27 +70,25 @@ func TestBackupByEarlierRelease(t *testing.T) {
 	for _, release := range releasetest.Since(releasetest.V04) {
 		t.Run(release.Version, func(t *testing.T) {
 			parallel(t)
-			restoreBackupBy(t, release.Binary(t))
+			restoreBackupBy(t, release)
 		})
 	}
 }
 
-// restoreBackupBy is TestBackupByEarlierRelease for the binary of one release.
-func restoreBackupBy(t *testing.T, release string) {
-	ctx, old, upgrade := startOld(t, release)
-	upgraded := old.Nodes()[0]
-	live := old.Nodes()[1]
-	upgrade(upgraded, specifications(ctx, t, live))
+// restoreBackupBy is TestBackupByEarlierRelease for one release.
+func restoreBackupBy(t *testing.T, release releasetest.Release) {
+	ctx, old := startReleased(t, 1, release)
+	live := old.Nodes()[0]
 
 	weekend := sleeper("weekend", 1)
 	weekend.Type = api.BatchJob
-	weekend.Schedule = "0 3 * * fri-sun"
-	submit(ctx, t, upgraded, weekend)
+	weekend.Schedule = "0 3 * * 5,6,0"
+	submit(ctx, t, live, weekend)
 	must(t, live.Service().SetSecret(ctx, "password", []byte("hunter2")))
-	place(ctx, t, old, live, sleeper("web", 2), patience)
-	says(t, "the schedule on an old node", typist(ctx, t, old, live)(0, "inspect", "weekend").Stdout, "0 3 * * 5,6,0")
+	place(ctx, t, old.Lab, live, sleeper("web", 2), patience)
 	file := filepath.Join(t.TempDir(), "cluster.orch")
-	if out, err := exec.CommandContext(ctx, release, "cluster", "backup", file, "--data-dir", live.DataDir).CombinedOutput(); err != nil {
+	backup := exec.CommandContext(ctx, release.Binary(t), "cluster", "backup", file, "--data-dir", live.DataDir)
+	if out, err := backup.CombinedOutput(); err != nil {
 		t.Fatalf("the backup by the old release: %v\n%s", err, out)
 	}
 
@@ -115,16 +114,17 @@ func restoreBackupBy(t *testing.T, release string) {
 	types(0, "restart", "web")
 	says(t, "a backup of two clusters", types(4, "cluster", "backup", file, "--data-dir", live.DataDir).Stderr, ", but data directory ")
 
-	types = typist(ctx, t, old, upgraded)
+	old.upgrade(ctx, specifications(ctx, t, live), live)
+	types = typist(ctx, t, old.Lab, live)
 	types(0, "secret", "rm", "password")
 	types(0, "rm", "web")
-	says(t, "the next backup", types(0, "cluster", "backup", file, "--data-dir", upgraded.DataDir).Stderr, "1 job, 0 secrets")
+	says(t, "the next backup", types(0, "cluster", "backup", file, "--data-dir", live.DataDir).Stderr, "1 job, 0 secrets")
 }
 
 // actOnNamedCluster names the cluster of the servers to commands that read a data directory: on a member, on a laptop that is no node,
 // and on one that has a cluster of its own.
 func (f *fleet) actOnNamedCluster(t *testing.T) {
-	const https = "ORCH_API=https://first:7070 "
+	const https = "ORCH_API=first:7070 " // HTTPS, since it is not loopback
 	token := f.first.Must(t, "orch token")
 	exitsWith(t, f.second, https+"orch token", 0, token)
 	exitsWith(t, f.second, https+"orch cluster backup own.orch", 0, "Saved")
@@ -134,11 +134,11 @@ func (f *fleet) actOnNamedCluster(t *testing.T) {
 	exitsWith(t, f.laptop, "ORCH_API=ssh://root@first:2222,ssh://root@second:2222 orch cluster backup named.orch", 7)
 	const lastWorks = "ORCH_API=https://first:7070,ssh://root@first:2222,ssh://admin@second "
 	exitsWith(t, f.laptop, lastWorks+"orch cluster backup named.orch", 0, "Saved")
-	exitsWith(t, f.laptop, https+"orch cluster restore named.orch", 2, "cannot restore on https://first:7070")
+	exitsWith(t, f.laptop, https+"orch cluster restore named.orch", 2, "cannot restore on first:7070")
 
 	f.laptop.Must(t, "orch cluster restore named.orch")
 	for _, command := range []string{"orch token", "orch token --api", "orch token --ca", "orch cluster backup wrong.orch"} {
-		exitsWith(t, f.laptop, https+command, 4, "cannot verify that https://first:7070 belongs to the cluster in data directory")
+		exitsWith(t, f.laptop, https+command, 4, "cannot verify that first:7070 belongs to the cluster in data directory")
 	}
 	for _, command := range []string{"orch token", "orch token --api", "orch cluster backup wrong.orch"} {
 		exitsWith(t, f.laptop, https+"ORCH_TOKEN="+token+" "+command, 4, ", but data directory ")
@@ -152,7 +152,7 @@ func (f *fleet) actOnNamedCluster(t *testing.T) {
 	exitsWith(t, f.laptop, "ORCH_API=127.0.0.1:7170 orch cluster backup stopped.orch", 7, "cannot verify that 127.0.0.1:7170 belongs")
 }
 
-// backUpCutOff makes backups through a node that has missed a secret, with the programs of this release and of 0.4.0 there.
+// backUpCutOff makes backups through a node that has missed a secret, with the programs of this build and of the latest release there.
 func (f *fleet) backUpCutOff(t *testing.T) {
 	const warning = "warning: this node cannot reach 2 of the 3 nodes"
 	through := func(node string) string { return "ORCH_API=ssh://root@" + node + " orch cluster backup nightly.orch" }
@@ -167,7 +167,7 @@ func (f *fleet) backUpCutOff(t *testing.T) {
 
 	exitsWith(t, f.third, "orch cluster backup local.orch", 0, warning)
 	exitsWith(t, f.laptop, through("third"), 4, warning, "secret late", "--force")
-	f.third.Copy(t, releasetest.V04.Binary(t), "/usr/local/bin/orch")
+	f.third.Copy(t, releasetest.Latest.Binary(t), "/usr/local/bin/orch")
 	exitsWith(t, f.laptop, through("third"), 4, warning, "secret late")
 	exitsWith(t, f.laptop, "cksum nightly.orch", 0, want)
 	exitsWith(t, f.laptop, through("third")+" --force", 0, warning, "0 secrets")

@@ -7,25 +7,21 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/exitae337/orchestergo/scenarios/lab"
 	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
-// TestNewColumnsGoToTheEnd compares the headers of lists with those of releases, since scripts take
+// TestNewColumnsGoToTheEnd compares the headers of lists with those of the latest release, since scripts take
 // columns by their numbers.
 func TestNewColumnsGoToTheEnd(t *testing.T) {
 	parallel(t)
-	released := map[string]string{}
-	for _, release := range releasetest.Since(releasetest.V05) {
-		released[release.Version] = release.Binary(t)
-	}
+	released := releasetest.Latest.Binary(t)
 	current, err := orchBinary()
 	must(t, err)
 	ctx, l := startLab(t, 1, lab.Config{})
 	n := l.Nodes()[0]
-	place(ctx, t, l, n, sleeper("web", 1), 20*time.Second)
+	place(ctx, t, l, n, sleeper("web", 1), patience)
 	separator := regexp.MustCompile(`  +|,`)
 	columns := func(program, line string) []string {
 		cmd := exec.CommandContext(ctx, program, strings.Fields(line)...)
@@ -44,11 +40,9 @@ func TestNewColumnsGoToTheEnd(t *testing.T) {
 		for _, format := range []string{"table", "wide", "csv"} {
 			line := list + " -o " + format
 			got := columns(current, line)
-			for version, binary := range released {
-				want := columns(binary, line)
-				if len(got) < len(want) || !slices.Equal(got[:len(want)], want) {
-					t.Errorf("orch %s: got the columns %q, want %q first, as in %s", line, got, want, version)
-				}
+			want := columns(released, line)
+			if len(got) < len(want) || !slices.Equal(got[:len(want)], want) {
+				t.Errorf("orch %s: got the columns %q, want %q first", line, got, want)
 			}
 		}
 	}

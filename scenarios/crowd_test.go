@@ -15,7 +15,7 @@ func TestManyJoinAtOnce(t *testing.T) {
 	parallel(t)
 	ctx, lab := newLab(t, lab.Config{Profile: "lan", Env: []string{"ORCH_JOIN_TIMEOUT=40s"}})
 	t.Logf("formed within %s", form(ctx, t, lab, 15))
-	place(ctx, t, lab, lab.Nodes()[7], sleeper("many", 60), 60*time.Second)
+	place(ctx, t, lab, lab.Nodes()[7], sleeper("many", 60), patience)
 }
 
 // form starts nodes at once, and returns how long it took until each was connected to all others.

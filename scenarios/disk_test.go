@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios/lab"
@@ -43,7 +42,7 @@ func TestDiskFails(t *testing.T) {
 	parallel(t)
 	const words = "read-only file system"
 	ctx, lab := diskLab(t, 3)
-	place(ctx, t, lab, lab.Nodes()[0], sleeper("web", 6), 30*time.Second)
+	place(ctx, t, lab, lab.Nodes()[0], sleeper("web", 6), patience)
 	victim := fullest(ctx, t, lab, "web")
 	must(t, lab.FailDisk(victim))
 
@@ -52,7 +51,7 @@ func TestDiskFails(t *testing.T) {
 	_, err := other.Service().Submit(ctx, during, api.WriteOptions{})
 	must(t, err)
 	serves(ctx, t, lab, "web", 6, others(lab, victim))
-	settle(ctx, t, lab, "web", 6, 30*time.Second)
+	settle(ctx, t, lab, "web", 6, patience)
 	says(t, "the node", onlookerAt(t, other).follows(ctx, api.AlertEngineDown, 0, "disk of node "+victim.Name), "rejects writes")
 
 	must(t, lab.KillHost(ctx, victim))
@@ -61,9 +60,9 @@ func TestDiskFails(t *testing.T) {
 	must(t, lab.MendDisk(ctx, victim))
 	bringBack(ctx, t, lab, victim)
 	for _, job := range []string{during.Name, submit(ctx, t, victim, sleeper("later", 1)).Name} {
-		settle(ctx, t, lab, job, 1, 30*time.Second)
+		settle(ctx, t, lab, job, 1, patience)
 	}
-	settle(ctx, t, lab, "web", 6, 30*time.Second)
+	settle(ctx, t, lab, "web", 6, patience)
 }
 
 // TestDiskIsFull fills the disk of one node of three, and then lets its table outgrow the reserve. The node keeps its tasks,
@@ -74,7 +73,7 @@ func TestDiskIsFull(t *testing.T) {
 	full, other := lab.Nodes()[0], lab.Nodes()[1]
 	types := typist(ctx, t, lab, other)
 	for _, name := range []string{"db", "doomed"} {
-		place(ctx, t, lab, other, onlyOn(full, sleeper(name, 1)), 30*time.Second)
+		place(ctx, t, lab, other, onlyOn(full, sleeper(name, 1)), patience)
 	}
 	db := tasksOf(ctx, t, other, "db")[0]
 
@@ -87,7 +86,7 @@ func TestDiskIsFull(t *testing.T) {
 		w.Disks != 2 || w.Durable() {
 		t.Errorf("a write is on %d of %d disks, %v; want 2 of 3", w.Disks, w.Wanted, err)
 	}
-	eventually(ctx, t, "the new task says why it waits", 30*time.Second, func(ctx context.Context) error {
+	eventually(ctx, t, "the new task says why it waits", patience, func(ctx context.Context) error {
 		if task := tasksOf(ctx, t, other, "new")[0]; task.State != api.Pending || !strings.Contains(task.Reason, "full disk") {
 			return fmt.Errorf("it is %s: %s", task.State, task.Reason)
 		}
@@ -109,7 +108,7 @@ func TestDiskIsFull(t *testing.T) {
 	must(t, lab.FreeDisk(full))
 	allSay(ctx, t, lab, full, "")
 	for _, job := range []string{"db", "new", "through"} {
-		settle(ctx, t, lab, job, 1, 30*time.Second)
+		settle(ctx, t, lab, job, 1, patience)
 	}
 	if now := tasksOf(ctx, t, other, "db")[0]; now.Attempt != db.Attempt || now.PID != db.PID {
 		t.Errorf("db runs as %s with process %d, want %s with %d", now.Attempt, now.PID, db.Attempt, db.PID)
@@ -158,7 +157,7 @@ func TestTaskFillsAllDisks(t *testing.T) {
 			if _, err := first.Service().Job(ctx, "filler"); api.CodeOf(err) != api.JobNotFound {
 				t.Errorf("the removed job after a restart: %v, want that it is not found", err)
 			}
-			place(ctx, t, lab, first, sleeper("next", 1), 30*time.Second)
+			place(ctx, t, lab, first, sleeper("next", 1), patience)
 		})
 	}
 }
@@ -171,10 +170,10 @@ func TestNoInodesLeft(t *testing.T) {
 	batch := sleeper("batch", 1)
 	batch.Type, batch.Command = api.BatchJob, []string{"sh", "-c", "until test -e " + gate + "; do sleep 0.1; done"}
 	submit(ctx, t, n, batch)
-	place(ctx, t, lab, n, sleeper("web", 1), 30*time.Second)
+	place(ctx, t, lab, n, sleeper("web", 1), patience)
 	is := func(state api.TaskState) {
 		t.Helper()
-		eventually(ctx, t, "batch is "+string(state), 30*time.Second, func(ctx context.Context) error {
+		eventually(ctx, t, "batch is "+string(state), patience, func(ctx context.Context) error {
 			if task := tasksOf(ctx, t, n, "batch")[0]; task.State != state {
 				return fmt.Errorf("it is %s: %s", task.State, task.Reason)
 			}
@@ -189,13 +188,13 @@ func TestNoInodesLeft(t *testing.T) {
 	is(api.Complete)
 	must(t, lab.Kill(ctx, n))
 	bringBack(ctx, t, lab, n)
-	settle(ctx, t, lab, "web", 1, 30*time.Second)
+	settle(ctx, t, lab, "web", 1, patience)
 	remove(ctx, t, n, "web")
 	hasNone(ctx, t, n, "web")
 
 	must(t, lab.FreeDisk(n))
 	allSay(ctx, t, lab, n, "")
-	place(ctx, t, lab, n, sleeper("next", 1), 30*time.Second)
+	place(ctx, t, lab, n, sleeper("next", 1), patience)
 }
 
 // onlyOn returns a job that runs only on that node.
@@ -223,7 +222,7 @@ func outgrow(ctx context.Context, t *testing.T, through *lab.Node, full ...*lab.
 		must(t, err)
 	}
 	for _, n := range full {
-		eventually(ctx, t, "the table of "+n.Name+" outgrows its reserve", time.Minute, func(ctx context.Context) error {
+		eventually(ctx, t, "the table of "+n.Name+" outgrows its reserve", patience, func(ctx context.Context) error {
 			if diskAlarm(ctx, n, n, "only in memory") == nil {
 				return nil
 			}
@@ -241,7 +240,7 @@ func allSay(ctx context.Context, t *testing.T, lab *lab.Lab, about *lab.Node, wo
 	t.Helper()
 	for _, n := range lab.Nodes() {
 		eventually(ctx, t, fmt.Sprintf("%s says %q of the disk of %s", n.Name, words, about.Name),
-			30*time.Second, func(ctx context.Context) error {
+			patience, func(ctx context.Context) error {
 				return diskAlarm(ctx, n, about, words)
 			})
 	}
@@ -265,7 +264,7 @@ func diskAlarm(ctx context.Context, asked, about *lab.Node, words string) error 
 // hasNone waits until a node has removed all processes of a job, with their files.
 func hasNone(ctx context.Context, t *testing.T, n *lab.Node, job string) {
 	t.Helper()
-	eventually(ctx, t, n.Name+" removes "+job, 30*time.Second, func(ctx context.Context) error {
+	eventually(ctx, t, n.Name+" removes "+job, patience, func(ctx context.Context) error {
 		all, err := n.Service().NodeContainers(ctx, n.Name)
 		if i := slices.IndexFunc(all, func(c api.Container) bool { return c.Job == job }); i >= 0 {
 			return fmt.Errorf("%s is %s", all[i].Attempt, all[i].State)

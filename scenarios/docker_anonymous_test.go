@@ -70,19 +70,20 @@ func TestAnonymousVolumesAfterUpgrade(t *testing.T) {
 
 func upgradeWithAnonymousVolumes(t *testing.T, release releasetest.Release) {
 	parallelLong(t)
-	old := release.Binary(t)
 	ctx := deadline(t, 6*patience)
 	net := newNetwork(t)
 	busybox, _ := needBusyboxAndCompose(t)
 
 	var machines []*machine
+	useThisBuild := map[*machine]func(){}
 	for i := range 3 {
 		m := net.machine(fmt.Sprint("m", i+1), fmt.Sprintf("203.0.113.%d/24", i+1))
 		m.forDiff(busybox)
+		useThisBuild[m] = m.useRelease(release)
 		if i == 0 {
-			m.agent(ctx, old+" start")
+			m.agent(ctx, "orch start")
 		} else {
-			m.agent(ctx, old+" join 203.0.113.1 --token-file -", machines[0].types(ctx, "orch token").stdout)
+			m.agent(ctx, "orch join 203.0.113.1 --token-file -", machines[0].types(ctx, "orch token").stdout)
 		}
 		machines = append(machines, m)
 	}
@@ -90,33 +91,30 @@ func upgradeWithAnonymousVolumes(t *testing.T, release releasetest.Release) {
 	first := machines[0]
 	const inProject = "cd /var/lib/shop && "
 	first.must("mkdir /var/lib/shop && cat >/var/lib/shop/compose.yaml", anonymousProject)
-	first.must(inProject + old + " deploy")
+	first.must(inProject + "orch deploy")
 	for task, path := range anonymousPaths {
 		first.must(fmt.Sprintf("orch exec %s visit %[1]s %s", task, path))
 	}
 
 	const listContainers = "orch ps --format '{{.ID}} {{.ContainerID}}'"
 	containers := first.types(ctx, listContainers).stdout
-	upgrade := func(m *machine) {
-		m.must("kill -TERM $(cat /run/agent)")
-		m.ends(engineTime)
-		m.agent(ctx, "orch start --allow host-mounts")
+	upgrade := func(together ...*machine) {
+		for _, m := range together {
+			m.stopAgent()
+			useThisBuild[m]()
+		}
+		startAgents(ctx, "orch start --allow host-mounts", together...)
 	}
 
-	wantCode := 0
-	if release == releasetest.V05 {
-		wantCode = 4 // refused, because an old node would start the task without its volume
-	}
-	upgrade(first)
-	if move := first.types(ctx, "orch move shop-cache.0 "+nextNode(ctx, machines, "shop-cache.0")); move.code != wantCode {
-		t.Errorf("a move in a mixed cluster exits with %d and prints\n%swant %d", move.code, move.stderr, wantCode)
-	}
-	if wantCode == 0 {
+	if release == releasetest.Latest {
+		upgrade(first)
+		first.must("orch move shop-cache.0 " + nextNode(ctx, machines, "shop-cache.0"))
 		containers = first.types(ctx, listContainers).stdout // the move has replaced one
+		upgrade(machines[1])
+		upgrade(machines[2])
+	} else {
+		upgrade(machines...)
 	}
-
-	upgrade(machines[1])
-	upgrade(machines[2])
 
 	first.must(inProject + "orch deploy")
 	if got := first.types(ctx, listContainers).stdout; got != containers {

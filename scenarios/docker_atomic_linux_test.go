@@ -18,7 +18,7 @@ func TestDockerAtomicNoticesErrors(t *testing.T) {
 	a, b := n.machines[0], n.machines[1]
 	deploy := func(program, flags string) string {
 		file := `{name: shop, services: {web: {image: "tiny:1", pull_policy: never, command: ` + program + ` 8080, ` +
-			`x-orch-domains: ["shop.lan:8080,http"], deploy: {update_config: {monitor: 1s}}}}}`
+			`x-orch-domains: ["shop.lan:8080,http,allow=all"], deploy: {update_config: {monitor: 1s}}}}}`
 		return a.types(ctx, "echo '"+file+"' | orch deploy -f - "+flags+" 2>&1; echo exit code $?").stdout
 	}
 	deploy("site", "")

@@ -68,7 +68,7 @@ func TestDockerBackup(t *testing.T) {
 		first != again || !strings.Contains(fault, "read-only file system") {
 		t.Errorf("it has read %d bytes, and %d later; then it tried to write: %s", len(first), len(again), fault)
 	}
-	eventually(ctx, t, "no view", time.Minute, func(context.Context) error {
+	eventually(ctx, t, "no view", patience, func(context.Context) error {
 		if left := views(); len(left) > 0 {
 			return fmt.Errorf("there is still %s", left[0])
 		}

@@ -250,34 +250,30 @@ func TestDockerClonesOfTemplate(t *testing.T) {
 }
 
 // TestDockerClonesOfThirdRelease has two clones of a template run the third release, which takes them for one engine, with a
-// volume on each. After the upgrade each keeps its volume. A backup boots beside its original twice: with this release before
-// the upgrade, and with the third one after it.
+// volume on each. After the upgrade each keeps its volume. A backup from before the upgrade then boots beside its original.
 func TestDockerClonesOfThirdRelease(t *testing.T) {
 	parallelLong(t)
-	old := releasetest.V03.Binary(t) + " start"
 	ctx := deadline(t, 3*patience)
 	all := machines(t, 3)
 	m1, m2, backup := all[0], all[1], all[2]
-	m1.agent(ctx, old)
+	upgradeM1, upgradeM2 := m1.useRelease(releasetest.V03), m2.useRelease(releasetest.V03)
+	m1.agent(ctx, "orch start")
 	m1.stopAgent()
 	m2.cloneOf(ctx, m1)
-	m1.agent(ctx, old)
+	m1.agent(ctx, "orch start")
 	m2.must("rm -r /var/lib/orch")
-	m2.agent(ctx, old)
+	m2.agent(ctx, "orch start")
 	m2.mustJoin(ctx, m1, "192.0.2.1")
 	m1.prints(ctx, "orch nodes --filter status=ready", 1, "192.0.2.2:7071")
 	m1.must("orch node cordon m1 && " + fmt.Sprintf(dbLine, "") + " && orch node resume m1")
 	m1.must("orch run --name files --pull never -v files:/data --constraint node.hostname==m1 tiny:1 sleep")
 	backup.cloneOf(ctx, m2)
-	backup.begin(ctx, "orch start --name m2")
-	backup.warns(ctx, "orch nodes", "this host is a clone of node m2")
-	m1.prints(ctx, "orch nodes --filter status=ready", 1, "192.0.2.2:7071")
-	backup.stopAgent()
 
-	for _, m := range []*machine{m2, m1} {
-		m.stopAgent()
-		m.agent(ctx, "orch start")
-	}
+	m2.stopAgent()
+	m1.stopAgent()
+	upgradeM1()
+	upgradeM2()
+	startAgents(ctx, "orch start", m2, m1)
 	m1.prints(ctx, "orch volume ls | grep m2", 1, "data")
 	m1.prints(ctx, "orch volume ls | grep m1", 1, "files")
 	m1.prints(ctx, "orch volume ls | grep -v VOLUME", 2, " m")
@@ -287,13 +283,8 @@ func TestDockerClonesOfThirdRelease(t *testing.T) {
 	m1.hasStarted(ctx, 2)
 	m1.prints(ctx, "orch volume ls | grep m1", 1, "s old")
 
-	backup.begin(ctx, old+" --name m2")
-	eventually(ctx, t, "the backup is named", 2*engineTime, func(ctx context.Context) error {
-		return lines(m1.types(ctx, "orch nodes").stderr, 1,
-			"the host at 192.0.2.3:7071 is a clone of node m2. It runs an older version of orch")
-	})
-	m2.stopAgent()
-	m2.agent(ctx, "orch start")
+	backup.begin(ctx, "orch start --name m2")
+	backup.warns(ctx, "orch nodes", "this host is a clone of node m2")
 	m1.prints(ctx, "orch nodes --filter status=ready", 1, "192.0.2.2:7071")
 	m2.prints(ctx, runningDB, 1, "running")
 }

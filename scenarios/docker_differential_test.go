@@ -14,15 +14,16 @@ import (
 )
 
 var (
-	diffSeeds = flag.Uint64("diff.seeds", 0, "TestSameAsDockerCompose: play the seeds from 1 to `N`")
-	diffSeed  = flag.String("diff.seed", "", "TestSameAsDockerCompose: play these `SEEDS`, separated by commas")
+	diffSeeds   = flag.Uint64("diff.seeds", 0, "TestSameAsDockerCompose: play the seeds from 1 to `N`")
+	diffSeed    = flag.String("diff.seed", "", "TestSameAsDockerCompose: play these `SEEDS`, separated by commas")
+	diffDefault = flag.Bool("diff.default", false, "TestSameAsDockerCompose: play a few seeds that together have every kind of step")
 )
 
 // TestSameAsDockerCompose runs generated projects and commands with orch compose on three machines, and with Docker Compose on a fourth.
 // Package difftest describes what it compares.
 func TestSameAsDockerCompose(t *testing.T) {
-	parallelLong(t)
 	seeds := chosenDiffSeeds(t)
+	parallelLong(t)
 	ctx := deadline(t, 3*patience) // only for the setup
 	net := newNetwork(t)
 	busybox, plugins := needBusyboxAndCompose(t)
@@ -58,9 +59,12 @@ func chosenDiffSeeds(t *testing.T) []uint64 {
 		must(t, err)
 		seeds = append(seeds, seed)
 	}
+	if *diffDefault {
+		seeds = append(seeds, difftest.DefaultSeeds...)
+	}
 
 	if len(seeds) == 0 {
-		return difftest.DefaultSeeds
+		t.Skip("draws random steps; make test-random runs it")
 	}
 	return seeds
 }

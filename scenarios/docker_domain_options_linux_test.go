@@ -77,20 +77,20 @@ func TestDockerDomainOptions(t *testing.T) {
 	a.must("orch secret create users -", "admin:not hashed")
 	run := "orch run --name web --driver process --constraint node.hostname==b"
 	for _, domain := range []string{
-		"web.lan:8080,header=Strict-Transport-Security:max-age=60",
+		"web.lan:8080,allow=all,header=Strict-Transport-Security:max-age=60",
 		"web.lan/inside:8080,allow=private",
 		"web.lan/admin:8080,auth=users",
 		"web.lan/app:8080,strip",
 		"web.lan/.well-known/caldav,redirect=/dav/",
-		"tls.lan:8443,tls",
+		"tls.lan:8443,tls,allow=all",
 		"login.lan:9091",
 		"sso.lan:8080,forward-auth=web:9091/check,auth-prefix=/login,auth-signin=/login/start",
 	} {
 		run += " --domain " + domain
 	}
 	a.must(run + " -- $(command -v nginx) -e stderr -c " + dir + "/nginx.conf")
-	a.must("orch run --name nas --domain nas.lan,to=https://203.0.113.2:8443,tls")
-	a.must("orch run --name cart --pull never --replicas 2 --constraint node.hostname==b --domain cart.lan:8080,sticky" +
+	a.must("orch run --name nas --domain nas.lan,to=https://203.0.113.2:8443,tls,allow=all")
+	a.must("orch run --name cart --pull never --replicas 2 --constraint node.hostname==b --domain cart.lan:8080,sticky,allow=all" +
 		" --domain till.lan:8080,forward-auth=web:9091/check tiny:1 site 8080")
 
 	gets("https://web.lan/", "(?s)strict-transport-security: max-age=60.*got http / ")
@@ -99,6 +99,8 @@ func TestDockerDomainOptions(t *testing.T) {
 	gets("https://tls.lan/", "got https / ")
 	gets("https://nas.lan/share", "got https /share ")
 
+	gets("https://login.lan/", "(?s)^HTTP/2 403.*only to private networks")
+	a.shows(ctx, curl("127.0.0.1", "https://login.lan/login/start"), "the form")
 	gets("https://web.lan/inside", "^HTTP/2 403")
 	gets("--path-as-is https://web.lan/x/../inside", "^HTTP/2 400")
 	a.shows(ctx, curl("127.0.0.1", "https://web.lan/inside"), "got http /inside ")

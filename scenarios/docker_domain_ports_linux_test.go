@@ -22,7 +22,7 @@ func TestDockerDomainPorts(t *testing.T) {
 	}
 
 	for job, domain := range map[string]string{"named": "named.lan:8080", "unnamed": "unnamed.lan"} {
-		a.must("orch run --pull never --update-monitor 1s --name " + job + " --domain " + domain + ",http tiny:1 site 8080")
+		a.must("orch run --pull never --update-monitor 1s --name " + job + " --domain " + domain + ",http,allow=all tiny:1 site 8080")
 		serves(job + ".lan")
 		got := a.types(ctx, "orch update "+job+" --start-timeout 15s -- serve 9100")
 		if got.code != 6 {
@@ -32,6 +32,6 @@ func TestDockerDomainPorts(t *testing.T) {
 		serves(job + ".lan")
 	}
 
-	a.must("orch run --pull never --name home --network host --domain home.lan:8123,http tiny:1 site 8123")
+	a.must("orch run --pull never --name home --network host --domain home.lan:8123,http,allow=all tiny:1 site 8123")
 	serves("home.lan")
 }

@@ -37,7 +37,7 @@ func BenchmarkBesideNginx(b *testing.B) {
 	}
 	ctx := deadline(b, 10*patience)
 	here, there := twoMachines(ctx, b)
-	here.must("orch run --name web --constraint node.hostname==b -p 8080:8080 --domain web.lan:8080 tiny:1 site 8080")
+	here.must("orch run --name web --constraint node.hostname==b -p 8080:8080 --domain web.lan:8080,allow=all tiny:1 site 8080")
 	startNginx(ctx, b, here)
 	const orchPort, nginxPort = 443, 8443
 	for _, port := range []int{orchPort, nginxPort} {

@@ -27,7 +27,7 @@ services:
     image: "tiny:1"
     pull_policy: never
     command: [site, "8080"]
-    x-orch-domains: [shop.example.org:8080, "www.shop.lan,redirect=shop.example.org"]
+    x-orch-domains: [shop.example.org:8080, "www.shop.lan,redirect=shop.example.org,allow=all"]
     deploy: {replicas: 3, update_config: {monitor: 1s}}
 `
 	shopFileWithFront = `
@@ -72,7 +72,8 @@ func TestDockerDomainTraffic(t *testing.T) {
 		a.must("orch update shop-web -e VERSION=2 && orch node drain b && orch node resume b")
 	})
 
-	a.must("orch volume create wiki --node a && orch run --pull never --name wiki -v wiki:/data --domain wiki.lan --ingress 8081:81 tiny:1 site 81")
+	a.must("orch volume create wiki --node a && orch run --pull never --name wiki -v wiki:/data --domain wiki.lan,allow=all" +
+		" --ingress 8081:81 tiny:1 site 81")
 	for _, m := range all { // each signs its own
 		n.awaitCertificate(ctx, "https://wiki.lan/", "", m)
 	}
@@ -183,6 +184,9 @@ func TestDockerDomainCertificates(t *testing.T) {
 		c.must(fmt.Sprintf(cut, "-D"))
 		serial = n.awaitCertificate(ctx, shopURL, before, all...)
 		a.prints(ctx, "orch nodes", 3, "ready")
+
+		// The rotation calls c, and that connection can return later than gossip.
+		a.shows(ctx, "curl -s localhost:7070/v1/metrics/nodes/c", "orch_domain_requests_total")
 	})
 
 	n.noneFails(ctx, "when the cluster gets another secret", 10, shopURL, all, func() {

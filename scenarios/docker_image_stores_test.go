@@ -197,7 +197,7 @@ func TestDockerImageFromRegistry(t *testing.T) {
 // TestDockerEngineUpgrade upgrades the engine of a node in an isolated cluster from Docker 20.10, as an upgrade of Debian does.
 func TestDockerEngineUpgrade(t *testing.T) {
 	parallel(t)
-	ctx := deadline(t, 2*patience)
+	ctx := deadline(t, 3*patience)
 	m := newNetwork(t).machineWith(dockertest.Oldest, "m1", "203.0.113.7/24")
 	haveImage(t, m.Host(), "web:1")
 	m.agent(ctx, "orch start --isolate")

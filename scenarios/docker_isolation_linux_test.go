@@ -29,6 +29,7 @@ func TestDockerIsolation(t *testing.T) {
 	r := newIsolationRig(ctx, t)
 	for _, step := range []func(context.Context){
 		r.isolate, r.kindsOfTasks, r.removeJob, r.flushRules, r.killAgent, r.reloadAgent, r.restartEngine, r.secondAgent, r.openAgain,
+		r.startWithoutFilter,
 	} {
 		step(ctx)
 	}
@@ -70,14 +71,17 @@ func newIsolationRig(ctx context.Context, t *testing.T) *isolationRig {
 	systemd := r.a.listenPacket("unixgram", "@systemd") // without one, an agent cannot be reloaded
 	go func() { _, _ = io.Copy(io.Discard, systemd.(net.Conn)) }()
 	r.a.env = append(r.a.env, "NOTIFY_SOCKET=@systemd", "ORCH_DRIVERS=docker,process", "ORCH_ALLOW=host-mounts")
-	r.a.agent(ctx, "orch start")
-	r.b.agent(ctx, releasetest.V04.Binary(t)+" join 203.0.113.1 --token-file -", r.a.types(ctx, "orch token").stdout)
-	r.oldGateway = strings.TrimSpace(r.b.types(ctx, "docker ps -q").stdout)
-	r.b.must("kill -TERM $(cat /run/agent)")
-	r.b.ends(engineTime)
+
+	useThisBuild := r.b.useRelease(releasetest.V04)
 	r.b.agent(ctx, "orch start")
-	r.run("a", "shop-web", "--network front,back -v /sys:/sys:ro tiny:1 echo 7") // as monitoring programs do
-	r.run("a", "shop-db", "--network back -l orch.internal-networks=back --ingress 8007:7 -p 8008:7 tiny:1 echo 7")
+	r.oldGateway = strings.TrimSpace(r.b.types(ctx, "docker ps -q").stdout)
+	r.b.stopAgent()
+	useThisBuild()
+	r.b.agent(ctx, "orch start")
+	r.a.agent(ctx, "orch join 203.0.113.2 --token-file -", r.b.types(ctx, "orch token").stdout)
+
+	r.run("a", "shop-web", "--network front,back --ingress 8007:7 -p 8008:7 -v /sys:/sys:ro tiny:1 echo 7") // as monitoring programs do
+	r.run("a", "shop-db", "--network back -l orch.internal-networks=back tiny:1 echo 7")
 	r.run("b", "shop-far", "--network back tiny:1 echo 7")
 	r.run("a", "blog-app", "tiny:1 echo 7")
 	r.run("b", "blog-far", "-p 7:7 -p 7:7/udp tiny:1 echo 7")
@@ -130,6 +134,7 @@ func (r *isolationRig) isolate(ctx context.Context) {
 	r.a.shows(ctx, "orch network isolate --dry-run", "blog-app -> shop-far")
 	r.b.prints(ctx, "docker ps", 1, r.oldGateway)
 
+	r.a.shows(ctx, "orch status", "the cluster is open") // an earlier release has created it
 	r.a.must("orch network isolate --yes && nft list ruleset bridge")
 	r.b.prints(ctx, "docker ps", 0, r.oldGateway)
 	awaitCut(t, lost)
@@ -145,7 +150,7 @@ func (r *isolationRig) isolate(ctx context.Context) {
 
 func (r *isolationRig) kindsOfTasks(ctx context.Context) {
 	t, a := r.t, r.a
-	r.run("a", "shop-site", "--network back --health-tcp :80 --domain shop.lan:80,http tiny:1 site 80")
+	r.run("a", "shop-site", "--network back --health-tcp :80 --domain shop.lan:80,http,allow=all tiny:1 site 80")
 	r.run("a", "shop-side", "--network container:shop-db tiny:1 sleep")
 	r.run("a", "pool-db", "--driver process -p 9000 --network front,pool -- "+tinyProgram(t)+" listen 9000")
 	browser := (&internet{t: t, outside: r.b}).client(a, false)
@@ -247,7 +252,8 @@ func (r *isolationRig) secondAgent(ctx context.Context) {
 	c.begin(ctx, withoutNetAdmin+"orch join 203.0.113.1 --token-file -", r.a.types(ctx, "orch token").stdout)
 	r.a.shows(ctx, "orch status", `cannot run containers \(networks cannot be isolated: the agent must run as root`)
 	r.run("c", "blog-next", "tiny:1 echo 7")
-	r.a.shows(ctx, "orch explain blog-next", "c: driver docker is unavailable")
+	r.a.shows(ctx, "orch explain blog-next", `c: cannot filter traffic for the isolated cluster \(the agent must run as root\)`)
+	says(t, "orch join", c.log.String(), "this node will run no containers", "orch network open")
 	r.b.prints(ctx, "docker ps -a", 0, "blog-next")
 
 	c.off()
@@ -272,7 +278,15 @@ func (r *isolationRig) openAgain(ctx context.Context) {
 	r.a.off()
 	r.a.must("orch unfilter $(docker network ls -f label=orch.network.node --format '{{.Name}}')") // as orch uninstall does
 	r.a.prints(ctx, "nft list tables", 0, "orch-")
+}
 
-	refused := r.a.types(ctx, withoutNetAdmin+"orch start --isolate --data-dir /var/lib/refused")
-	says(r.t, "a first node that cannot filter", refused.stderr, "--isolate: node a: the agent must run as root")
+// startWithoutFilter creates a cluster whose first node cannot filter.
+func (r *isolationRig) startWithoutFilter(ctx context.Context) {
+	const project = "services: {web: {image: 'tiny:1', command: [sleep]}}"
+	r.a.agent(ctx, withoutNetAdmin+"orch start --data-dir /var/lib/limited")
+	r.a.must("orch deploy --pull never -p first -f -", project)
+	r.a.must("orch run --rm --pull never tiny:1 out done")
+
+	refused := r.a.types(ctx, "orch deploy --pull never -p second -f -", project)
+	says(r.t, "a second project", refused.stderr, "nothing was changed", "orch network isolate", "orch network open")
 }

@@ -3,7 +3,6 @@ package scenarios_test
 import (
 	"path/filepath"
 	"testing"
-	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
 
@@ -17,7 +16,7 @@ import (
 func TestLabRemovesItsOwnContainers(t *testing.T) {
 	parallel(t)
 	engine := dockertest.Client(t)
-	ctx := deadline(t, 2*time.Minute)
+	ctx := deadline(t, 3*patience)
 	lock := func(dir string) map[string]string {
 		return map[string]string{"orch.lock": filepath.Join(dir, "n1/data/lock"),
 			"orch.task": "web.0", "orch.epoch": "7", "orch.node": "id"}

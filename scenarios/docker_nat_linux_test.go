@@ -34,7 +34,7 @@ func TestDockerNAT(t *testing.T) {
 		b.shows(ctx, tinyProgram(t)+" get "+at+":8080", "hello")
 	}
 
-	a.must("orch run --pull never --name shop --domain shop.lan --constraint node.hostname==b tiny:1 site 8080")
+	a.must("orch run --pull never --name shop --domain shop.lan,allow=all --constraint node.hostname==b tiny:1 site 8080")
 	a.must("orch domain root >/var/lib/root.pem")
 	a.shows(ctx, "curl -sS --noproxy '*' -m 10 --cacert /var/lib/root.pem --resolve shop.lan:443:"+h.addr+" https://shop.lan/",
 		`shop\.0 `+h.homeOfA.Addr()+` https`)

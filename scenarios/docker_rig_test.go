@@ -34,7 +34,7 @@ import (
 
 // engineTime is the time limit for what an engine does. It is no promise to users: most tests
 // share one engine, on few cores.
-const engineTime = time.Minute
+const engineTime = patience
 
 // startDocker is startLab with nodes that run containers. Without a docker engine the test is
 // skipped; in CI it fails.

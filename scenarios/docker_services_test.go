@@ -142,7 +142,7 @@ networks: {proxy: {external: true}}
     image: tiny:1
     hostname: www.example.org
     command: [sleep]
-    networks: [proxy]
+    networks: [proxy, default]
     deploy: {placement: {constraints: [node.hostname==b]}}
   master:
     image: tiny:1
@@ -177,6 +177,6 @@ func findNames(ctx context.Context, t *testing.T, a, b *machine, tiny string) {
 	b.prints(ctx, "docker info -f '{{.LiveRestoreEnabled}}'", 1, "true")
 	b.Stop()
 	b.Start()
-	b.prints(ctx, "orch exec edge-master -- /tiny lookup www.example.org lookup app.wiki", 2, ".")
+	b.prints(ctx, "orch exec edge-master -- /tiny lookup www.example.org lookup master.edge", 2, ".")
 	a.must("orch rm -p wiki && orch rm -p edge")
 }

@@ -27,7 +27,7 @@ func TestDockerDoesNotAnswer(t *testing.T) {
 	second.Freeze()
 	idle()
 	why := "Docker on " + hurt.Name + " has not responded for"
-	awaitOutput(ctx, t, lab, well, time.Minute, 3, why, "ps")
+	awaitOutput(ctx, t, lab, well, patience, 3, why, "ps")
 	says(t, "ps", types(0, "ps").Stdout, "unknown (was running)")
 	says(t, "nodes", types(0, "nodes").Stdout, "ready (no docker)")
 	says(t, "inspect", types(0, "inspect", "db.0").Stdout, `"state": "running"`, why)

@@ -48,7 +48,7 @@ func TestDockerSlowPrograms(t *testing.T) {
 	late, lateAt := server("late")
 	breaks, breaksAt := server("breaks", "without", "/data/new")
 	breaks.Volumes = data(breaks)
-	breaks.Update.Monitor = new(api.Duration(engineTime)) // a busy engine may tell of the crash more than a second later
+	breaks.Update.Monitor = new(api.Duration(time.Minute)) // a busy engine may tell of the crash more than a second later
 	for _, job := range []api.Job{migrates, rare, late, breaks} {
 		submit(ctx, t, node, job)
 	}

@@ -114,8 +114,9 @@ func (c *copied) awaitCopies() time.Time {
 	return time.Now()
 }
 
-// TestDockerUpgradeWithCopies upgrades nodes of earlier releases one by one, while they have copies with a history. Copies go on
-// between both releases in both directions, a task moves between them, and each earlier moment can still be restored.
+// TestDockerUpgradeWithCopies upgrades nodes that have copies with a history, and checks that each earlier moment can still be restored.
+// Nodes of the latest release are upgraded one by one: copies go on in both directions, and a task moves to an old node. For earlier
+// releases, all agents stop.
 func TestDockerUpgradeWithCopies(t *testing.T) {
 	t.Parallel() // its subtests take turns
 	for _, release := range []releasetest.Release{releasetest.V03, releasetest.Latest} {
@@ -158,11 +159,13 @@ func upgradeWithCopies(t *testing.T, release releasetest.Release) {
 		c.write(primary, version(len(moments)))
 		moments = append(moments, c.awaitCopies())
 	}
-	upgrade := func(n *lab.Node) {
+	upgrade := func(together ...*lab.Node) {
 		t.Helper()
-		must(t, c.Terminate(c.ctx, n))
-		upgraded.Store(n.Name, true)
-		bringBack(c.ctx, t, c.Lab, n)
+		for _, n := range together {
+			must(t, c.Terminate(c.ctx, n))
+			upgraded.Store(n.Name, true)
+		}
+		bringBack(c.ctx, t, c.Lab, together...)
 	}
 	restores := func(n *lab.Node) {
 		t.Helper()
@@ -177,22 +180,27 @@ func upgradeWithCopies(t *testing.T, release releasetest.Release) {
 	}
 	next(n1)
 
-	upgrade(n2)
-	restores(n2)
-	next(n1) // from the old release to the new one
-	upgrade(n1)
-	next(n1) // from the new release to the old one
-	restores(n3)
-	if release == releasetest.V03 { // its copies have no checksums
-		says(t, "the verification", types(6, "volume", "verify", "data").Stdout, "intact", "upgrade orch on n3")
-		says(t, "the move", types(0, "move", "db.0", n3.Name).Stderr, "not verified first", "upgrade orch on n3")
+	isRolling := release == releasetest.Latest
+	if isRolling {
+		upgrade(n2)
+		restores(n2)
+		next(n1) // from the old release to the new one
+		upgrade(n1)
 	} else {
-		types(0, "volume", "verify", "data")
-		types(0, "move", "db.0", n3.Name)
+		upgrade(n1, n2, n3)
+		restores(n2)
 	}
+
+	next(n1)
+	restores(n3)
+	types(0, "volume", "verify", "data")
+	types(0, "move", "db.0", n3.Name)
 	c.has(n3, "data", version(len(moments)-1))
 	next(n3)
-	upgrade(n3)
+
+	if isRolling {
+		upgrade(n3)
+	}
 	restores(n2)
 	types(0, "volume", "verify", "data")
 }
@@ -261,7 +269,7 @@ func restoreWithOtherBinary(t *testing.T, before, after string) {
 func (c *copied) awaitDeleted(volume, kind string) (found api.DeletedVolume) {
 	c.t.Helper()
 	eventually(c.ctx, c.t, "a node keeps deleted data of "+volume, engineTime, func(ctx context.Context) error {
-		all, err := c.Nodes()[0].Service().(api.DeletedVolumeKeeper).DeletedVolumes(ctx)
+		all, err := c.Nodes()[0].Service().DeletedVolumes(ctx)
 		if err != nil {
 			return err
 		}

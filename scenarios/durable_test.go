@@ -43,7 +43,7 @@ func TestAcknowledgedIsKept(t *testing.T) {
 	rounds, seed := envNumber(t, durableRounds, 10), uint64(envNumber(t, durableSeed, 1))
 	t.Logf("%s=%d %s=%d", durableRounds, rounds, durableSeed, seed)
 	_, l := newLab(t, lab.Config{})
-	ctx := deadline(t, patience+time.Duration(rounds)*2*time.Second)
+	ctx := deadline(t, 5*patience+time.Duration(rounds)*2*time.Second)
 	must(t, l.Start(ctx, 5))
 	k := &killer{t: t, lab: l, journal: newJournal(), back: map[*lab.Node]chan error{}}
 	began := time.Now()
@@ -71,7 +71,7 @@ func TestAcknowledgedIsKept(t *testing.T) {
 	must(t, bootAll(ctx, l, order))
 	must(t, l.AwaitReady(ctx))
 	eventually(ctx, t, "after the power cut all know what was acknowledged",
-		30*time.Second, func(ctx context.Context) error { return k.journal.agreed(ctx, l) })
+		patience, func(ctx context.Context) error { return k.journal.agreed(ctx, l) })
 	must(t, lab.Throughout(ctx, 2*time.Second, func() error { return k.journal.agreed(ctx, l) }))
 	t.Logf("%d rounds in %s, %d kills: %s", rounds, took.Round(time.Millisecond), k.kills, k.journal)
 	if kept := k.journal.disks[3]; kept < rounds/2 {
@@ -113,7 +113,7 @@ func (k *killer) round(ctx context.Context, i int) {
 			continue // the node is down, or the write is only on disks of victims
 		}
 		eventually(ctx, k.t, fmt.Sprintf("round %d: %s knows what was acknowledged", i, n.Name),
-			10*time.Second, func(ctx context.Context) error {
+			patience, func(ctx context.Context) error {
 				_, err := k.journal.heldBy(ctx, n)
 				return err
 			})

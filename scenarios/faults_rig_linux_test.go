@@ -145,7 +145,7 @@ func (r *faultRig) formSwarm() {
 func (r *faultRig) runSite(siblings bool) {
 	replicas, publish := 1, "--ingress 8080:80"
 	if siblings {
-		replicas, publish = 2, "--domain "+siteDomain+":80,http"
+		replicas, publish = 2, "--domain "+siteDomain+":80,http,allow=all"
 	}
 
 	for i, h := range r.hosts {

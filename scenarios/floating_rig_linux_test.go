@@ -87,7 +87,7 @@ func hasFloatingIP(h *host) bool { return strings.Contains(h.must("ip -4 addr"),
 // holder waits until one of the nodes has the address, and the client reaches the service there. It ignores those that are apart.
 func (l *floatingLAN) holder(apart ...*host) (holder *host) {
 	l.t.Helper()
-	eventually(l.t.Context(), l.t, "the client reaches one holder", time.Minute, func(context.Context) error {
+	eventually(l.t.Context(), l.t, "the client reaches one holder", patience, func(context.Context) error {
 		all := slices.DeleteFunc(slices.Clone(l.nodes), func(h *host) bool { return slices.Contains(apart, h) || !hasFloatingIP(h) })
 		if len(all) != 1 {
 			return fmt.Errorf("%d nodes have the address", len(all))
@@ -110,7 +110,7 @@ func (l *floatingLAN) settled() *host {
 // awaitOutput waits until the output of a command has these words.
 func (l *floatingLAN) awaitOutput(h *host, line, want string) {
 	l.t.Helper()
-	eventually(l.t.Context(), l.t, line+" prints "+want, time.Minute, func(context.Context) error {
+	eventually(l.t.Context(), l.t, line+" prints "+want, patience, func(context.Context) error {
 		out, _ := h.types(line) // the output has the error
 		if !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
 			return fmt.Errorf("got %q", out)

@@ -16,11 +16,11 @@ import (
 
 // The load of TestManyFollowers, and what it may cost.
 const (
-	followers  = 400               // readers of logs
-	idlers     = 20                // readers that never read what they asked for
-	loudBytes  = 8 << 20           // what they asked for: more than the buffers between hold
-	followMemo = 128 << 20         // memory of the node; less than the idlers asked for together
-	followTime = 100 * time.Second // for one reader to get everything
+	followers  = 400          // readers of logs
+	idlers     = 20           // readers that never read what they asked for
+	loudBytes  = 8 << 20      // what they asked for: more than the buffers between hold
+	followMemo = 128 << 20    // memory of the node; less than the idlers asked for together
+	followTime = 2 * patience // for one reader to get everything
 )
 
 // TestManyFollowers has a node send the logs of its tasks to many readers, some of which read
@@ -36,8 +36,8 @@ func TestManyFollowers(t *testing.T) {
 	calm.Command = []string{"sh", "-c", "echo calm; exec sleep 100000"}
 	submit(ctx, t, n, loud)
 	submit(ctx, t, n, calm)
-	settle(ctx, t, lab, "loud", 1, 20*time.Second)
-	settle(ctx, t, lab, "calm", 1, 20*time.Second)
+	settle(ctx, t, lab, "loud", 1, patience)
+	settle(ctx, t, lab, "calm", 1, patience)
 
 	var readers sync.WaitGroup
 	conns := make([]net.Conn, 0, followers)

@@ -24,7 +24,7 @@ func TestHostsDie(t *testing.T) {
 	nodes := lab.Nodes()
 	submit(ctx, t, nodes[0], sleeper("web", 6))
 	must(t, lab.KillHost(ctx, nodes[0]))
-	settle(ctx, t, lab, "web", 6, 30*time.Second)
+	settle(ctx, t, lab, "web", 6, patience)
 
 	last := nodes[4]
 	var kills errgroup.Group
@@ -32,7 +32,7 @@ func TestHostsDie(t *testing.T) {
 		kills.Go(func() error { return lab.KillHost(ctx, n) })
 	}
 	must(t, kills.Wait())
-	eventually(ctx, t, "the last node says that the others refuse connections", 10*time.Second, func(ctx context.Context) error {
+	eventually(ctx, t, "the last node says that the others refuse connections", patience, func(ctx context.Context) error {
 		seen, err := last.Service().Nodes(ctx)
 		if err != nil {
 			return err
@@ -48,9 +48,9 @@ func TestHostsDie(t *testing.T) {
 		}
 		return nil
 	})
-	settle(ctx, t, lab, "web", 6, 30*time.Second)
+	settle(ctx, t, lab, "web", 6, patience)
 	bringBack(ctx, t, lab, nodes[:4]...)
-	settle(ctx, t, lab, "web", 6, 20*time.Second)
+	settle(ctx, t, lab, "web", 6, patience)
 }
 
 // TestPausedNode stops an agent with SIGSTOP. After a second nothing has moved. After longer
@@ -58,7 +58,7 @@ func TestHostsDie(t *testing.T) {
 func TestPausedNode(t *testing.T) {
 	parallel(t)
 	ctx, l := startLab(t, 3, lab.Config{Profile: "lan"}) // which takes about 6 s to find a node dead
-	place(ctx, t, l, l.Nodes()[0], sleeper("web", 6), 20*time.Second)
+	place(ctx, t, l, l.Nodes()[0], sleeper("web", 6), patience)
 	victim, before := fullest(ctx, t, l, "web"), copiesOf(t, l, "web")
 	for range 2 {
 		must(t, l.Pause(victim))
@@ -69,7 +69,7 @@ func TestPausedNode(t *testing.T) {
 	must(t, l.Pause(victim))
 	serves(ctx, t, l, "web", 6, others(l, victim))
 	must(t, l.Resume(victim))
-	settle(ctx, t, l, "web", 6, 40*time.Second)
+	settle(ctx, t, l, "web", 6, patience)
 }
 
 // fullest is the living node with most tasks of a job.

@@ -26,7 +26,7 @@ func TestInternet(t *testing.T) {
 		t.Helper()
 		limit := 300 * time.Millisecond
 		if want {
-			limit = 20 * time.Second
+			limit = patience
 		}
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()

@@ -28,10 +28,16 @@ type tenant struct {
 }
 
 // tenant waits until a job has one running container on m.
-func (m *machine) tenant(ctx context.Context, job string) (c tenant) {
+func (m *machine) tenant(ctx context.Context, job string) tenant {
+	m.t.Helper()
+	return m.tenantWith(ctx, job, "orch.job="+job)
+}
+
+// tenantWith is like tenant, but finds the container by a label, so that it need not be a task.
+func (m *machine) tenantWith(ctx context.Context, job, label string) (c tenant) {
 	m.t.Helper()
 	eventually(ctx, m.t, job+" runs on "+m.name, 2*engineTime, func(ctx context.Context) error {
-		list, err := m.Client().ContainerList(ctx, container.ListOptions{Filters: filters.NewArgs(filters.Arg("label", "orch.job="+job))})
+		list, err := m.Client().ContainerList(ctx, container.ListOptions{Filters: filters.NewArgs(filters.Arg("label", label))})
 		if err != nil || len(list) != 1 {
 			return cmp.Or(err, fmt.Errorf("it has %d containers", len(list)))
 		}

@@ -41,7 +41,7 @@ func TestJoinARunningAgent(t *testing.T) {
 	must(t, err)
 
 	out := joinAt(ctx, t, l, n, "127.0.0.1:1", token) // nobody is there
-	if out.Code != 1 || !strings.Contains(out.Stderr, "cannot reach 127.0.0.1:1") || out.Took > 10*time.Second {
+	if out.Code != 1 || !strings.Contains(out.Stderr, "cannot reach 127.0.0.1:1") {
 		t.Errorf("an unreachable peer: %+v", out)
 	}
 	must(t, n.AwaitReady(ctx))
@@ -143,7 +143,7 @@ func TestWaysToJoin(t *testing.T) {
 	t.Run("with a job of its own", func(t *testing.T) {
 		_, busy := startLab(t, 1, lab.Config{})
 		n := busy.Nodes()[0]
-		place(ctx, t, busy, n, sleeper("web", 1), 30*time.Second)
+		place(ctx, t, busy, n, sleeper("web", 1), patience)
 		must(t, busy.Terminate(ctx, n))
 		wants(ctx, t, l, []string{"belongs to cluster", "hint: "}, "join", first.GossipAddr(),
 			"--token-file", token, "--data-dir", n.DataDir, "--ports", strconv.Itoa(n.Base))
@@ -173,10 +173,10 @@ func TestUnixSocket(t *testing.T) {
 	}
 	wants(ctx, t, lab, []string{socket, "the socket is in use"},
 		"start", "--data-dir", t.TempDir(), "--ports", freeBlock(t), "--api", n.APIAddr())
-	place(ctx, t, lab, n, sleeper("web", 1), 30*time.Second)
+	place(ctx, t, lab, n, sleeper("web", 1), patience)
 	must(t, lab.Kill(ctx, n)) // leaves the socket behind
 	must(t, lab.Restart(ctx, n))
-	settle(ctx, t, lab, "web", 1, 30*time.Second)
+	settle(ctx, t, lab, "web", 1, patience)
 	out, err := lab.Orch(ctx, "ps", "-q", "--api", "127.0.0.1:1,"+n.APIAddr()) // the first refuses
 	if err != nil || out.Code != 0 || out.Stdout != "web.0\n" {
 		t.Errorf("orch ps over the socket: %+v, %v", out, err)

@@ -15,7 +15,7 @@ func TestLabCommandNAT(t *testing.T) {
 	parallel(t)
 	testkit.Integration(t)
 	needNetwork(t)
-	ctx := deadline(t, 2*patience)
+	ctx := deadline(t, 3*patience)
 	binary, err := orchBinary()
 	must(t, err)
 	cache, err := os.MkdirTemp("", "lab") // the names of sockets must be short

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/exitae337/orchestergo/scenarios/lab"
 	"github.com/exitae337/orchestergo/scenarios/lab/daemon"
@@ -21,7 +20,7 @@ import (
 func TestLabCommand(t *testing.T) {
 	parallel(t)
 	needNetwork(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*patience)
 	defer cancel()
 	binary, err := orchBinary()
 	must(t, err)

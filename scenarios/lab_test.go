@@ -122,7 +122,7 @@ func TestLabSaysWhyANodeDoesNotStart(t *testing.T) {
 	t.Setenv("ORCH_API", "something that a user of the tests has set, not")
 	lab, err := lab.NewLab(lab.Config{Binary: fake, Dir: filepath.Join(t.TempDir(), "lab")})
 	must(t, err)
-	err = lab.Start(deadline(t, 20*time.Second), 2)
+	err = lab.Start(deadline(t, patience), 2)
 	if err == nil || !strings.Contains(err.Error(), "exit status 3") || !strings.Contains(err.Error(), "error: start wants  a rest") {
 		t.Errorf("Start of what ends at once = %v, want how it ended and its last words", err)
 	}
@@ -150,7 +150,7 @@ func TestLabEndsWhatIsItsOwn(t *testing.T) {
 	twin := lookAlike(t, filepath.Join(l.Dir(), "n2/data/tasks/web.1.0.1"))
 	foreign := lookAlike(t, l.Dir()+"-other/n1/data/tasks/web.1.0.1")
 
-	err = lab.Eventually(deadline(t, 10*time.Second), "all processes are seen", func() error {
+	err = lab.Eventually(deadline(t, patience), "all processes are seen", func() error {
 		procs, err := l.Procs()
 		if err == nil && len(procs) != 4 { // each shell and its child
 			err = errors.New("there are " + strconv.Itoa(len(procs)))
@@ -184,7 +184,7 @@ func TestDemolish(t *testing.T) {
 	must(t, err)
 	agent := start(t, exec.Command(os.Args[0], "-test.run=^TestHelperWaits$", "--", "--data-dir", filepath.Join(l.Dir(), "n1/data")))
 	reader := start(t, exec.Command(os.Args[0], "-test.run=^TestHelperWaits$", "--", "--read", filepath.Join(l.Dir(), "n1/data")))
-	killed, err := lab.Demolish(deadline(t, 20*time.Second), l.Dir())
+	killed, err := lab.Demolish(deadline(t, patience), l.Dir())
 	if err != nil || killed != 1 {
 		t.Fatalf("Demolish = %d, %v, want that 1 is killed", killed, err)
 	}
@@ -197,7 +197,7 @@ func wasEnded(t *testing.T, lab *lab.Lab, foreign child, own ...child) {
 	for _, c := range own {
 		select {
 		case <-c.done:
-		case <-time.After(10 * time.Second):
+		case <-time.After(patience):
 			t.Errorf("process %d of the lab still runs", c.pid)
 		}
 	}

@@ -53,7 +53,7 @@ func awaitEcho(ctx context.Context, t testing.TB, address string, limit time.Dur
 // The limits leave room for a busy host, and are below the 30 s of libp2p's own keepalive. Package
 // presence checks the exact times.
 func TestDeadConnectionsAreReplaced(t *testing.T) {
-	const limit = 12 * time.Second
+	const limit = 25 * time.Second
 	parallel(t)
 	ctx, l := startUnpluggable(t, 3, lab.Config{})
 	server, client := l.Nodes()[0], l.Nodes()[2]

@@ -17,6 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // A machine is like a new rented server: it has a name, addresses and a docker engine of its own,
@@ -90,11 +91,22 @@ func unpluggedMachine(t testing.TB, docker dockertest.Flavor, name string) (m *m
 	t.Cleanup(m.off)
 	m.env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ORCH_") })
 	m.env = append(m.env, "PATH="+filepath.Dir(binary)+":"+m.Path(), "DOCKER_HOST="+m.Host(), "HOME=/var/lib")
-	m.env = append(m.env, "ORCH_JOIN_TIMEOUT=20s") // several new engines keep the cores busy
+	m.env = append(m.env, "ORCH_JOIN_TIMEOUT=1m") // several new engines keep the cores busy
 
 	pid, err = strconv.Atoi(m.PID())
 	must(t, err)
 	return m, pid
+}
+
+// useRelease has the command orch on m run a release, until the returned function is called.
+func (m *machine) useRelease(release releasetest.Release) (useThisBuild func()) {
+	m.t.Helper()
+	dir := m.t.TempDir()
+	must(m.t, os.Symlink(release.Binary(m.t), filepath.Join(dir, "orch")))
+
+	before := m.env
+	m.env = append(slices.Clone(before), "PATH="+dir+":"+m.Path())
+	return func() { m.env = before }
 }
 
 // shell returns a command that runs a line of shell on the machine.
@@ -154,6 +166,22 @@ func (m *machine) begin(ctx context.Context, line string, stdin ...string) {
 func (m *machine) agent(ctx context.Context, line string, stdin ...string) {
 	m.t.Helper()
 	m.begin(ctx, line, stdin...)
+	m.awaitAgent(ctx, line)
+}
+
+// startAgents is agent for several machines. It starts all before it waits for any, as after a stop of the whole cluster.
+func startAgents(ctx context.Context, line string, machines ...*machine) {
+	for _, m := range machines {
+		m.begin(ctx, line)
+	}
+	for _, m := range machines {
+		m.awaitAgent(ctx, line)
+	}
+}
+
+// awaitAgent waits until the agent that line has started is ready and has its gateway.
+func (m *machine) awaitAgent(ctx context.Context, line string) {
+	m.t.Helper()
 	pollCommand(ctx, m.t, m.name+" is ready", engineTime, func(ctx context.Context) error {
 		select {
 		case err := <-m.done:

@@ -20,7 +20,7 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
-// patience is the time limit of a test. Those with docker engines have three times as much.
+// patience is the time limit for one outcome. It only ends a test that would hang: how long things take is measured by benchmarks.
 const patience = 2 * time.Minute
 
 // root is the environment variable with the directory for everything that the tests make.
@@ -156,10 +156,7 @@ func newLab(t testing.TB, cfg lab.Config) (context.Context, *lab.Lab) {
 			must(t, forgetVolumes(lab.Dir()))
 		}
 	})
-	if cfg.Driver == "docker" { // tests share the engine, and each wait has a limit of its own
-		return deadline(t, 3*patience), lab
-	}
-	return deadline(t, patience), lab
+	return deadline(t, 5*patience), lab
 }
 
 // startLab is newLab with that many nodes, which are ready.

@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 )
 
 // fails runs a command line on the host that has to end with that exit code and print the text.
@@ -36,11 +35,11 @@ func TestRootNeedsNoTokenOnItsMachine(t *testing.T) {
 
 			const other = "setpriv --reuid 65534 --regid 65534 --clear-groups /mnt/orch "
 			h.fails(other+"ps --api unix:///mnt/data/orch-api.sock", 7, "permission denied")
-			h.fails(other+"ps --api "+strings.Replace(address, "0.0.0.0", "127.0.0.1", 1), 8, "the API token is missing")
+			h.fails(other+"ps --api http://"+strings.Replace(address, "0.0.0.0", "127.0.0.1", 1), 8, "the API token is missing")
 			if address != "0.0.0.0:7070" {
 				h.must(other +
 					"start --name other --data-dir /mnt/other/data --bind 127.0.0.1 --gossip-port 7171 --peer-port 7172 >/dev/null 2>&1 &")
-				eventually(t.Context(), t, "the other user has the default address", time.Minute, func(context.Context) error {
+				eventually(t.Context(), t, "the other user has the default address", patience, func(context.Context) error {
 					_, err := h.types(other + "node inspect other")
 					return err
 				})
@@ -79,7 +78,7 @@ func TestAllGetNewAddresses(t *testing.T) {
 		h.runs([]string{"orch start", "orch start", "orch start --api 10.7.0.3:7070"}[i], "")
 	}
 	for _, h := range hosts {
-		eventually(t.Context(), t, h.name+" is alone", time.Minute, func(context.Context) error {
+		eventually(t.Context(), t, h.name+" is alone", patience, func(context.Context) error {
 			out, err := h.types("orch nodes --filter status=ready")
 			return errors.Join(err, lines(out, 1, "10.7.0."), lines(out, 1, "cannot reach any other node"))
 		})
@@ -114,7 +113,7 @@ func TestStartBehindNAT(t *testing.T) {
 	allList(t, []*host{vps, home}, "home 192.168.1.9:7071", "vps 203.0.113.1:7071")
 	awaitRoute := func(want string) {
 		t.Helper()
-		eventually(t.Context(), t, "the server knows how it reaches home", time.Minute, func(context.Context) error {
+		eventually(t.Context(), t, "the server knows how it reaches home", patience, func(context.Context) error {
 			out, err := vps.types("orch nodes --format '{{.Name}}:{{.Status}}:{{.Undialable}}'")
 			if err == nil && out != want+"\nvps:ready:false\n" {
 				err = errors.New(out)

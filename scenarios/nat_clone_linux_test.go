@@ -43,7 +43,7 @@ func cloneInAnotherHome(t *testing.T, places ...lab.Place) {
 	idle()
 
 	must(t, clone.Run(ctx, "start"))
-	eventually(ctx, t, "the copy knows that it is a clone", 2*time.Minute, func(ctx context.Context) error {
+	eventually(ctx, t, "the copy knows that it is a clone", patience, func(ctx context.Context) error {
 		if err := clone.Service().Ready(ctx); err == nil || !strings.Contains(err.Error(), "is a clone") {
 			return errors.Join(errors.New("it does not say so"), err)
 		}
@@ -52,7 +52,7 @@ func cloneInAnotherHome(t *testing.T, places ...lab.Place) {
 	awaitTraffic(ctx, t, l, server, job)
 	must(t, original.Service().Ready(ctx))
 	// A clone at the original's address may have started the task before it knew, and then has to stop it.
-	eventually(ctx, t, "only the original runs the task", time.Minute, func(context.Context) error { return unmoved(t, l, job, before) })
+	eventually(ctx, t, "only the original runs the task", patience, func(context.Context) error { return unmoved(t, l, job, before) })
 
 	// Serf cannot probe the clone, and gives it up within seconds.
 	wantAlarm := func(want bool) error {
@@ -62,10 +62,10 @@ func cloneInAnotherHome(t *testing.T, places ...lab.Place) {
 		}
 		return err
 	}
-	eventually(ctx, t, "the server reports the clone", time.Minute, func(context.Context) error { return wantAlarm(true) })
+	eventually(ctx, t, "the server reports the clone", patience, func(context.Context) error { return wantAlarm(true) })
 	must(t, lab.Throughout(ctx, 20*time.Second, func() error { return wantAlarm(true) }))
 	must(t, l.Terminate(ctx, clone))
-	eventually(ctx, t, "the alarm clears", time.Minute, func(context.Context) error { return wantAlarm(false) })
+	eventually(ctx, t, "the alarm clears", patience, func(context.Context) error { return wantAlarm(false) })
 }
 
 // TestNATServerWaitsForACall follows the advice that a server gets when it tries to join a cluster at home.

@@ -74,13 +74,13 @@ func reaches(ctx context.Context, l *lab.Lab, from *lab.Node, job string) error 
 // awaitTraffic waits until from reaches a job of greeter.
 func awaitTraffic(ctx context.Context, t testing.TB, l *lab.Lab, from *lab.Node, job string) {
 	t.Helper()
-	eventually(ctx, t, from.Name+" reaches "+job, time.Minute, func(ctx context.Context) error { return reaches(ctx, l, from, job) })
+	eventually(ctx, t, from.Name+" reaches "+job, patience, func(ctx context.Context) error { return reaches(ctx, l, from, job) })
 }
 
 // relayOf waits until from is connected to a node through a living relay, and returns that.
 func relayOf(ctx context.Context, t testing.TB, l *lab.Lab, from, to *lab.Node) (relay *lab.Node) {
 	t.Helper()
-	eventually(ctx, t, from.Name+" has a relay to "+to.Name, time.Minute, func(ctx context.Context) error {
+	eventually(ctx, t, from.Name+" has a relay to "+to.Name, patience, func(ctx context.Context) error {
 		seen, err := from.Service().Node(ctx, string(to.ID()))
 		if err != nil {
 			return err
@@ -107,7 +107,7 @@ func direct(ctx context.Context, from, to *lab.Node) error {
 // awaitFailed waits until all other living nodes take n for dead.
 func awaitFailed(ctx context.Context, t testing.TB, l *lab.Lab, n *lab.Node) {
 	t.Helper()
-	eventually(ctx, t, "all know that "+n.Name+" has failed", time.Minute, func(ctx context.Context) error {
+	eventually(ctx, t, "all know that "+n.Name+" has failed", patience, func(ctx context.Context) error {
 		for _, asked := range l.Alive() {
 			if asked == n {
 				continue

@@ -26,8 +26,8 @@ func TestPartition(t *testing.T) {
 	frozen.OnPartition = "freeze"
 	submit(ctx, t, left[0], frozen)
 	submit(ctx, t, right[0], sleeper("web", 6))
-	settle(ctx, t, l, "cold", 5, 20*time.Second)
-	settle(ctx, t, l, "web", 6, 20*time.Second)
+	settle(ctx, t, l, "cold", 5, patience)
+	settle(ctx, t, l, "web", 6, patience)
 	cold, web := copiesOf(t, l, "cold"), copiesOf(t, l, "web")
 
 	must(t, l.Cut(ctx, &lab.Cut{From: left[:1], To: left[1:], BothWays: true, Loss: lab.Silence}))
@@ -38,7 +38,7 @@ func TestPartition(t *testing.T) {
 	for _, loss := range []lab.Loss{lab.Silence, lab.Refusal} {
 		t.Run(string(loss), func(t *testing.T) {
 			few, many, old := "few-"+string(loss), "many-"+string(loss), "old-"+string(loss)
-			place(ctx, t, l, right[0], sleeper(old, 3), 20*time.Second)
+			place(ctx, t, l, right[0], sleeper(old, 3), patience)
 			must(t, l.Cut(ctx, &lab.Cut{From: left, To: right, BothWays: true, Loss: loss}))
 			for _, side := range [][]*lab.Node{left, right} {
 				serves(ctx, t, l, "web", 6, side)
@@ -56,9 +56,9 @@ func TestPartition(t *testing.T) {
 
 			must(t, l.Mend(ctx))
 			for job, replicas := range map[string]int{"cold": 5, "web": 6, few: 2, many: 2} {
-				settle(ctx, t, l, job, replicas, 40*time.Second)
+				settle(ctx, t, l, job, replicas, patience)
 			}
-			eventually(ctx, t, "the job that one side removed is gone", 20*time.Second,
+			eventually(ctx, t, "the job that one side removed is gone", patience,
 				func(ctx context.Context) error { return l.CheckGone(ctx, old) })
 			must(t, l.AwaitReady(ctx))
 			must(t, unmoved(t, l, "cold", cold))
@@ -71,7 +71,7 @@ func TestPartition(t *testing.T) {
 // a node may still find another one dead that it could not hear before.
 func lasts(ctx context.Context, t *testing.T, l *lab.Lab, job string, want int) {
 	t.Helper()
-	eventually(ctx, t, job+" stays as it should be", 40*time.Second, func(ctx context.Context) error {
+	eventually(ctx, t, job+" stays as it should be", patience, func(ctx context.Context) error {
 		return lab.Throughout(ctx, 3*time.Second, func() error { return l.CheckJob(ctx, job, want) })
 	})
 }
@@ -81,7 +81,7 @@ func lasts(ctx context.Context, t *testing.T, l *lab.Lab, job string, want int) 
 func serves(ctx context.Context, t *testing.T, l *lab.Lab, job string, want int, side []*lab.Node) {
 	t.Helper()
 	eventually(ctx, t, fmt.Sprintf("%s and %d others run all of %s", side[0].Name, len(side)-1, job),
-		30*time.Second, func(ctx context.Context) error {
+		patience, func(ctx context.Context) error {
 			procs, err := l.Procs()
 			if err != nil {
 				return err

@@ -17,7 +17,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/lab"
-	"github.com/exitae337/orchestergo/scenarios/releasetest"
 )
 
 // TestPortForwardDocker forwards ports of a container that publishes none, with the token of its project, through the node that has
@@ -55,22 +54,20 @@ func TestPortForwardDocker(t *testing.T) {
 	f.ends()
 }
 
-// TestPortForwardProcess forwards the port of a process on a node of the third release, through an upgraded node. When the old
+// TestPortForwardProcess forwards the port of a process through another node. When the process's
 // node dies, a new connection waits for the task that replaces it.
 func TestPortForwardProcess(t *testing.T) {
-	release := releasetest.V03.Binary(t)
 	parallel(t)
-	ctx, l := startLab(t, 3, lab.Config{BinaryOf: func(node string) string { return map[string]string{"n3": release}[node] }})
-	asked, old, port := l.Nodes()[0], l.Nodes()[2], testkit.FreePort(t)
+	ctx, l := startLab(t, 3, lab.Config{})
+	asked, owner, port := l.Nodes()[0], l.Nodes()[2], testkit.FreePort(t)
 	job := sleeper("db", 1)
 	job.Command, job.Ports = []string{tinyProgram(t), "repeat", fmt.Sprint("127.0.0.1:", port)}, []api.Port{{Published: port}}
-	job.Constraints = []string{"node.hostname==" + old.Name}
+	job.Constraints = []string{"node.hostname==" + owner.Name}
 	place(ctx, t, l, asked, job, patience)
-	forwardFails(ctx, t, old, "", "db", "runs an older version of orch")
 	forwardFails(ctx, t, asked, "", "nosuch", "nosuch")
 	forwardFails(ctx, t, asked, "", "db.1", "has no task 1")
 
-	f := startForward(ctx, t, asked, "", "db", fmt.Sprint(":", port), ":"+strings.Split(old.APIAddr(), ":")[1])
+	f := startForward(ctx, t, asked, "", "db", fmt.Sprint(":", port), ":"+strings.Split(owner.APIAddr(), ":")[1])
 	repeatsAtOnce(t, f.at[0], 20)
 	if got, err := askOnce(f.at[1], "GET /healthz HTTP/1.0\r\n\r\n"); err == nil {
 		t.Errorf("a port of the node that the job does not publish answers %q, want a reset", got)
@@ -79,7 +76,7 @@ func TestPortForwardProcess(t *testing.T) {
 
 	job.Constraints = []string{"node.hostname==nowhere"}
 	job.Update.Order = api.StopFirst
-	must(t, l.KillHost(ctx, old))
+	must(t, l.KillHost(ctx, owner))
 	_, err := asked.Service().Put(ctx, job, api.WriteOptions{})
 	must(t, err)
 	awaitTask(ctx, t, asked, "db.0", patience, func(now api.Task) bool { return !now.Runs() })

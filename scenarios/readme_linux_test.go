@@ -164,9 +164,13 @@ func (m *machine) haveStandIn(image, steps string) {
 }
 
 // replay runs the commands of a console block, and checks that they print the lines that the block shows. Either node may win an
-// auction, so n1 and n2 count as equal.
+// auction, so n1 and n2 count as equal, as do all sign-in codes.
 func (m *machine) replay(ctx context.Context, console string) {
 	m.t.Helper()
+	signInCode := regexp.MustCompile(`#orch-code-\w+`)
+	normalize := func(text string) string {
+		return strings.ReplaceAll(signInCode.ReplaceAllString(text, "#CODE"), "n2", "n1")
+	}
 	for _, e := range exchangesOf(console) {
 		if command, inBackground := strings.CutSuffix(e.command, " &"); inBackground {
 			must(m.t, m.shell(ctx, command).Start())
@@ -174,11 +178,11 @@ func (m *machine) replay(ctx context.Context, console string) {
 		}
 
 		for i, line := range e.shown {
-			e.shown[i] = strings.ReplaceAll(line, "n2", "n1")
+			e.shown[i] = normalize(line)
 		}
 
 		got := m.types(ctx, e.command)
-		missing := firstMissing(e.shown, strings.ReplaceAll(got.stdout, "n2", "n1"))
+		missing := firstMissing(e.shown, normalize(got.stdout))
 		if got.code != 0 || missing != "" {
 			m.t.Errorf("%s: got exit code %d and\n%swant 0 and the lines %q", e.command, got.code, got.stdout, e.shown)
 		}

@@ -22,7 +22,7 @@ func TestRebalance(t *testing.T) {
 	types := typist(ctx, t, l, asked)
 	_, err := asked.Service().Submit(ctx, web, api.WriteOptions{})
 	must(t, err)
-	settle(ctx, t, l, "web", 6, time.Minute)
+	settle(ctx, t, l, "web", 6, patience)
 	bringBack(ctx, t, l, returning)
 	says(t, "the dry run", types(0, "rebalance", "--dry-run").Stdout, returning.Name, "planned")
 
@@ -47,7 +47,7 @@ func TestRebalance(t *testing.T) {
 	if got := <-fewest; got != web.Replicas {
 		t.Errorf("got a moment in which only %d tasks had a process, want %d", got, web.Replicas)
 	}
-	settle(ctx, t, l, "web", 6, time.Minute)
+	settle(ctx, t, l, "web", 6, patience)
 	on := map[string]int{}
 	for _, task := range tasksOf(ctx, t, asked, "web") {
 		on[task.NodeName]++

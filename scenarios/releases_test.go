@@ -88,7 +88,7 @@ func TestReleasesThatFollowEachOther(t *testing.T) {
 	by := map[bool]bool{} // whether a job was auctioned by the newer node, and whether one was by an older one
 	for i := 0; len(by) < 2 && i < 40; i++ {
 		j := submit(ctx, t, old, sleeper(fmt.Sprintf("web%d", i), 3))
-		settle(ctx, t, l, j.Name, 3, 30*time.Second)
+		settle(ctx, t, l, j.Name, 3, patience)
 		jobs = append(jobs, j.Name)
 		j, err := old.Service().Job(ctx, j.Name)
 		must(t, err)
@@ -110,12 +110,12 @@ func TestReleasesThatFollowEachOther(t *testing.T) {
 	for _, victim := range []*lab.Node{newer, old} {
 		must(t, l.KillHost(ctx, victim))
 		for _, job := range jobs {
-			settle(ctx, t, l, job, 3, 40*time.Second)
+			settle(ctx, t, l, job, 3, patience)
 		}
 		bringBack(ctx, t, l, victim)
 	}
 	for _, job := range jobs {
-		settle(ctx, t, l, job, 3, 40*time.Second)
+		settle(ctx, t, l, job, 3, patience)
 	}
 	tooFar(ctx, t, l, far, wire, farWire)
 }
@@ -139,7 +139,7 @@ func tooFar(ctx context.Context, t *testing.T, lab *lab.Lab, far string, wire, f
 		says(t, "the refusal", string(out), "the versions of orch are too far apart", "upgrade orch on node "+old.GossipAddr(),
 			fmt.Sprintf("supports protocol versions %d to %d", wire[0], wire[1]), fmt.Sprintf(" supports %d to %d: ", farWire[0], farWire[1]))
 	}
-	eventually(ctx, t, "the old node raises an alarm", 30*time.Second, func(ctx context.Context) error {
+	eventually(ctx, t, "the old node raises an alarm", patience, func(ctx context.Context) error {
 		c, err := old.Service().Cluster(ctx)
 		if err != nil {
 			return err

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -39,7 +38,7 @@ func badRequests(ctx context.Context, t *testing.T, a *asker) {
 
 func refused(t *testing.T, a *asker, tt bad) {
 	t.Helper()
-	res, body, err := a.ask(tt.m, 10*time.Second)
+	res, body, err := a.ask(tt.m, patience)
 	must(t, err)
 	if res.StatusCode != tt.status {
 		t.Errorf("status %d, want %d: %.300s", res.StatusCode, tt.status, body)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"flag"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -22,10 +23,10 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/contract"
 )
 
-// The number of random requests and of connections, and the memory that the node may use
-// afterwards, in bytes.
+var randomCount = flag.Int("requests.random", 0, "how many random requests TestRequests sends")
+
+// The number of connections for random requests, and the memory that the node may use afterwards, in bytes.
 const (
-	randomCount  = 3_000
 	randomConns  = 4
 	randomMemory = 256 << 20
 )
@@ -33,6 +34,10 @@ const (
 // randomRequests sends requests that are made from the document, some of them damaged. Every answer
 // must be as the document says, and none may be an internal error. The variable SEED draws other requests.
 func randomRequests(ctx context.Context, t *testing.T, a *asker) {
+	if *randomCount == 0 {
+		t.Skip("draws random steps; make test-random runs it")
+	}
+
 	seed, err := strconv.ParseUint(os.Getenv("SEED"), 10, 64)
 	if err != nil {
 		seed = 1
@@ -52,7 +57,7 @@ func randomRequests(ctx context.Context, t *testing.T, a *asker) {
 	began := time.Now()
 	m := maker{rand.New(rand.NewPCG(seed, 0)), a.doc.Operations()}
 	sent := 0
-	for ; sent < randomCount && !t.Failed() && ctx.Err() == nil; sent++ {
+	for ; sent < *randomCount && !t.Failed() && ctx.Err() == nil; sent++ {
 		requests <- m.request()
 	}
 	close(requests)
@@ -69,7 +74,7 @@ func randomRequests(ctx context.Context, t *testing.T, a *asker) {
 
 // survives sends a request and checks the answer. A stream may not answer for a while.
 func survives(t *testing.T, a *asker, m message) {
-	within := 20 * time.Second
+	within := patience
 	if m.stream {
 		within = 50 * time.Millisecond
 	}

@@ -28,7 +28,7 @@ func TestRequests(t *testing.T) {
 	ctx, lab := startLab(t, 1, lab.Config{})
 	n := lab.Nodes()[0]
 	a := &asker{node: n}
-	res, body, err := a.ask(wire("GET", "/openapi.json", ""), 10*time.Second)
+	res, body, err := a.ask(wire("GET", "/openapi.json", ""), patience)
 	must(t, err)
 	if res.StatusCode != http.StatusOK {
 		t.Fatalf("the document: %d %s", res.StatusCode, body)

@@ -22,7 +22,7 @@ func TestAgentsRestart(t *testing.T) {
 	for name, replicas := range map[string]int{"web": 6, "gone": 3} {
 		job := sleeper(name, replicas)
 		job.FailoverAfter = api.Duration(30 * time.Second)
-		place(ctx, t, l, l.Nodes()[0], job, 20*time.Second)
+		place(ctx, t, l, l.Nodes()[0], job, patience)
 	}
 
 	victim := fullest(ctx, t, l, "web")
@@ -36,7 +36,7 @@ func TestAgentsRestart(t *testing.T) {
 	must(t, l.Kill(ctx, victim))
 	must(t, lab.Throughout(ctx, time.Second, same))
 	bringBack(ctx, t, l, victim)
-	settle(ctx, t, l, "web", 6, 20*time.Second)
+	settle(ctx, t, l, "web", 6, patience)
 	must(t, lab.Throughout(ctx, time.Second, same))
 	if now, _ := identities(ctx, t, l); !maps.Equal(now, tasks) {
 		t.Errorf("after the restart the tasks are %v, want %v", now, tasks)
@@ -52,7 +52,7 @@ func TestAgentsRestart(t *testing.T) {
 	}
 	first := l.Nodes()[0]
 	must(t, l.Restart(ctx, first))
-	eventually(ctx, t, "the first node says that it is alone", 15*time.Second, func(ctx context.Context) error {
+	eventually(ctx, t, "the first node says that it is alone", patience, func(ctx context.Context) error {
 		c, err := first.Service().Cluster(ctx)
 		if err == nil && (c.Nodes != api.NodeCount{Known: 3, Alive: 1} || !c.Isolated || c.Synced) {
 			err = fmt.Errorf("it says %+v", c)
@@ -60,7 +60,7 @@ func TestAgentsRestart(t *testing.T) {
 		return err
 	})
 	bringBack(ctx, t, l, l.Nodes()[1:]...)
-	settle(ctx, t, l, "web", 6, 60*time.Second)
+	settle(ctx, t, l, "web", 6, patience)
 	must(t, lab.Throughout(ctx, 2*time.Second, func() error {
 		return errors.Join(l.CheckGone(ctx, "gone"), l.CheckJob(ctx, "web", 6))
 	}))

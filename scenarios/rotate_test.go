@@ -32,7 +32,7 @@ func TestAStolenMachine(t *testing.T) {
 	must(t, err)
 	job := sleeper("web", 4)
 	job.FailoverAfter = api.Duration(time.Second)
-	place(ctx, t, l, first, job, 30*time.Second)
+	place(ctx, t, l, first, job, patience)
 	here := func(task api.Task) bool { return task.Node == first.ID() }
 	tasks := tasksOf(ctx, t, first, "web")
 	before := tasks[slices.IndexFunc(tasks, here)]

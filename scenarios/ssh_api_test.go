@@ -26,14 +26,28 @@ func TestAPIOverSSH(t *testing.T) {
 	const root = "ORCH_API=ssh://root@first orch "
 
 	fails(root+"ps", 7, "orch install root@first")
-	first.Copy(t, releasetest.V03.Binary(t), "/usr/local/bin/orch")
-	fails(root+"ps", 7, "orch upgrade root@first")
+
+	// An old agent is refused, and so is its upgrade.
+	first.Copy(t, releasetest.V08.Binary(t), "/usr/local/bin/orch")
+	first.Must(t, "orch systemd > /etc/systemd/system/orch.service && systemctl start orch")
+	first.Await(t, "orch nodes", "ready")
+	const installed = agentProcess + " && cksum /usr/local/bin/*"
+	before := first.Must(t, installed)
+	fails(root+"ps", 4, "0.8.0", "stop all agents")
+	fails("orch upgrade root@first", 4, "0.8.0", "stop all agents")
+	if got := first.Must(t, installed); got != before {
+		t.Errorf("after the refused upgrade: got\n%s\nwant as before\n%s", got, before)
+	}
+	first.Must(t, "systemctl stop orch && rm /usr/local/bin/orch && rmdir /etc/orch") // an existing directory keeps its mode
+
 	first.Copy(t, program, "/usr/local/bin/orch")
 	fails(root+"ps", 7, "connected over SSH, but the agent is not responding")
 	fails("ORCH_API=ssh://stranger@first orch ps", 7, "Permission denied")
 
 	haveImage(t, first.DockerHost(), "tiny:1")
-	first.Must(t, "orch systemd > /etc/systemd/system/orch.service && systemctl start orch")
+	first.Must(t, "orch systemd > /etc/systemd/system/orch.service && systemctl daemon-reload && systemctl start orch")
+	laptop.Await(t, root+"status; true", `1 ready(?s:.*)the cluster is open`) // the old agent has created it
+	laptop.Must(t, root+"network isolate --yes")
 	laptop.Await(t, root+"status", `1 ready(?s:.*)Nothing needs attention`)
 
 	laptop.Write(t, "/root/shop/site.conf", "from the laptop\n")
@@ -44,6 +58,14 @@ func TestAPIOverSSH(t *testing.T) {
 	says(t, "exec", laptop.Must(t, "echo through ssh | "+root+"exec -i shop-web /tiny copy"), "through ssh")
 	laptop.Write(t, "/root/data/compose.yaml", `services: {db: {image: "tiny:1", command: [sleep], volumes: ["./data:/data"]}}`)
 	fails("cd data && "+root+"deploy", 2, "is a different host")
+
+	// An account without sudo needs a token, and has only its role.
+	const guest = "ORCH_API=ssh://guest@first orch "
+	deployer := "ORCH_TOKEN=" + laptop.Must(t, root+"api-token create ci --role deploy --project blog") + " "
+	laptop.Must(t, deployer+guest+"jobs")
+	fails(deployer+guest+"rm shop-web", 8, "is limited to blog")
+	fails(guest+"rm shop-web", 8, "the API token is missing")
+	says(t, "the mode of /etc/orch", first.Must(t, "stat -c %a /etc/orch"), "700")
 
 	first.Must(t, "echo 'echo Welcome' > /root/.bashrc")
 	laptop.Must(t, root+"cluster backup here.orch && ssh root@first orch cluster backup - > piped.orch")

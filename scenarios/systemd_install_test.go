@@ -272,11 +272,12 @@ func BenchmarkInstall(b *testing.B) {
 	b.ReportMetric(took.Seconds()/float64(b.N), "s/cluster")
 }
 
-// TestUpgradeOverSSH upgrades three servers from the fourth release, while a task writes to a volume with copies and a client asks a
-// service. No task stops, also if the new agent does not come up or the connection breaks.
+// TestUpgradeOverSSH upgrades three servers from the latest release, while a task writes to a volume with copies and a client asks a
+// service. Their units are still those of 0.4.0, which cannot reload. No task stops, also if the new agent does not come up or the
+// connection breaks.
 func TestUpgradeOverSSH(t *testing.T) {
 	parallelLong(t)
-	old := releasetest.V04.Binary(t)
+	old := releasetest.Latest.Binary(t)
 	f, steps := bootFleet(t, systemdtest.New(t)), inTurn{t}
 	f.installByHand(t, old)
 	setLoginShell(t, f.second, "fish")
@@ -310,16 +311,14 @@ func TestUpgradeOverSSH(t *testing.T) {
 			f.onAll(t, "systemctl reload orch")
 			f.first.Await(t, "orch nodes --format '{{.Status}}'", `^ready\nready\nready\n$`)
 		})
-		steps.run("the fourth release starts on what this one has stored", func(t *testing.T) {
+		steps.run("the latest release starts on what this build has stored", func(t *testing.T) {
 			f.awaitCopies(t)
-			exitsWith(t, f.laptop, "orch upgrade --from old admin@second", 4, "which is newer than 0.4.0")
+			exitsWith(t, f.laptop, "orch upgrade --from old admin@second", 4, "which is newer than "+releasetest.Latest.Version)
 			exitsWith(t, f.laptop, "orch upgrade --from old --downgrade admin@second", 0,
-				"second now runs orch 0.4.0", "these nodes were not listed and will not be upgraded: first, third")
+				"second now runs orch "+releasetest.Latest.Version, "these nodes were not listed and will not be upgraded: first, third")
 			f.first.Must(t, recipe(t, "install.md", "Downgrade", 1))
-			exitsWith(t, f.first, "orch version --format '{{.Server.Version}}'", 0, "0.4.0")
-			exitsWith(t, f.first, canReload, 0, "=no")
-			exitsWith(t, f.second, canReload, 0, "=no")
-			f.third.Must(t, "systemctl reload orch") // among nodes that cannot retire a connection
+			exitsWith(t, f.first, "orch version --format '{{.Server.Version}}'", 0, releasetest.Latest.Version)
+			f.third.Must(t, "systemctl reload orch")
 			f.awaitCopies(t)
 		})
 	})
@@ -335,17 +334,20 @@ func TestUpgradeOverSSH(t *testing.T) {
 	steps.run("a program of a package is not replaced", f.restartPackaged)
 }
 
-// installByHand makes a cluster of the servers with a program, as the manual of the fourth release says. The unit of third
+// installByHand makes a cluster of the servers with a program, and with the units of the fourth release. The unit of third
 // has a data directory of its own.
 func (f *fleet) installByHand(t *testing.T, program string) {
 	t.Helper()
 	for _, m := range f.servers {
-		m.Copy(t, program, "/usr/local/bin/orch")
 		dir := "/var/lib/orch"
 		if m == f.third {
 			dir = "/var/lib/orch-data"
 		}
-		m.Must(t, "orch systemd | sed 's|/var/lib/orch|"+dir+"|' >/etc/systemd/system/orch.service && systemctl enable --now orch")
+		m.Copy(t, releasetest.V04.Binary(t), "/usr/local/bin/orch")
+		m.Must(t, "orch systemd | sed 's|/var/lib/orch|"+dir+"|' >/etc/systemd/system/orch.service")
+
+		m.Copy(t, program, "/usr/local/bin/orch")
+		m.Must(t, "systemctl enable --now orch")
 		m.Await(t, "orch nodes", "ready")
 		if m != f.first {
 			m.Must(t, "ssh first orch token | orch join first --token-file - --join-timeout 1m --data-dir "+dir)
@@ -404,16 +406,13 @@ ssh first 'until systemctl is-active --quiet orch-upgrade || ls /run/orch-upgrad
 // killSSH is a line for duringSwap that breaks the connection of orch upgrade.
 const killSSH = "kill -KILL $(cat /proc/$upgrade/task/*/children)"
 
-// takeBack upgrades to a program that fails in that way. First has to be back with its old program in time, and the others untouched.
+// takeBack upgrades to a program that fails in that way. First has to be back with its old program, and the others untouched.
 func (f *fleet) takeBack(t *testing.T, failure, meanwhile string, words ...string) {
 	f.first.Write(t, "/opt/failure", failure)
 	second := f.second.Must(t, agentProcess)
 	f.stays(t, `cksum </usr/local/bin/orch; cksum </proc/$(systemctl show orch -p MainPID --value)/exe`, func() {
-		out := exitsWith(t, f.laptop, duringSwap("--from failing "+allServers, meanwhile), 1, append(words, "stopped at host root@first")...)
-		gap := append(regexp.MustCompile(`rolled back to the old agent after ([\d.]+)s`).FindStringSubmatch(out), "", "")[1]
-		if seconds, err := strconv.ParseFloat(gap, 64); err != nil || seconds > 30 {
-			t.Errorf("no agent was up for %q seconds, want at most 30", gap)
-		}
+		words = append(words, "rolled back to the old agent after", "stopped at host root@first")
+		exitsWith(t, f.laptop, duringSwap("--from failing "+allServers, meanwhile), 1, words...)
 	})
 	if got := f.second.Must(t, agentProcess); got != second {
 		t.Errorf("the agent of second: got %s, want %s as before", got, second)
@@ -426,7 +425,8 @@ func (f *fleet) upgradeTwice(t *testing.T) {
 	version := f.laptop.Must(t, "orch version --format '{{.Client.Version}}'")
 	var out string
 	connectsOnce(t, func() { out = exitsWith(t, f.laptop, "orch upgrade "+allServers, 0, "admin@second: node second (") }, f.servers...)
-	const want = `(?m)^first already runs .*\nsecond now runs .* \(was 0.4.0.*\nthird now runs .* \(was`
+	released := regexp.QuoteMeta(releasetest.Latest.Version)
+	want := `(?m)^first already runs .*\nsecond now runs .* \(was ` + released + `.*\nthird now runs .* \(was`
 	if !regexp.MustCompile(want).MatchString(out) {
 		t.Errorf("orch upgrade: got\n%swant a match of %s", out, want)
 	}

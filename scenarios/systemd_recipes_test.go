@@ -164,7 +164,7 @@ func (f *fleet) nameCluster(t *testing.T) {
 	exitsWith(t, f.second, "orch install --api 127.0.0.1:7070 --dry-run root@third", 0, "join the cluster of this host")
 
 	exitsWith(t, f.laptop, https+"orch install root@third "+adviceIn(t, refusal, `different cluster, add (\S+)`), 0,
-		"has 1 node", "is open")
+		"has 1 node", "is isolated")
 	const foreign = "root@third: not in the cluster at"
 	exitsWith(t, f.laptop, "orch uninstall --api ssh://root@first --yes root@third", 4, foreign)
 	upgrade := withToken + https + "orch upgrade root@third "

@@ -119,7 +119,11 @@ func (f *fleet) repairCopy(t *testing.T) {
 	f.third.Must(t, "cmp whole $("+findFile+")")
 }
 
+// restoreOrders first makes the database part of a project, on an internal network that a new job does not share.
 func (f *fleet) restoreOrders(t *testing.T) {
+	f.first.Must(t, "orch update pg --project shop --network shop_back -l orch.internal-networks=shop_back")
+	exitsWith(t, f.first, "orch network ls -o json", 0, `"isolated":true`)
+
 	before := f.first.Must(t, "date -u +%FT%T.%NZ")
 	f.first.Must(t, inPostgres("drop table orders"))
 	wait := beginRecipe(t, f.first, strings.Replace(recipe(t, "restore.md", "Restore a snapshot", 1), "03:00", before, 1))

@@ -3,7 +3,6 @@ package scenarios_test
 import (
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
@@ -36,7 +35,7 @@ func TestUpdateThatCrashes(t *testing.T) {
 		}
 	}
 
-	settle(ctx, t, lab, "web", 3, time.Minute)
+	settle(ctx, t, lab, "web", 3, patience)
 	if after := pids(); after != before {
 		t.Errorf("then the processes are %d, want %d as before", after, before)
 	}

@@ -13,13 +13,13 @@ var (
 	// No I/O.
 	pauses    = newLayer("pauses", "runtime/util/timing")
 	paths     = newLayer("paths", "api/urlpath")
-	types     = newLayer("types", "api", "api/consistency", "api/wording", "runtime").on(pauses, paths)
+	types     = newLayer("types", "api", "api/consistency", "runtime").on(pauses, paths)
 	protocols = newLayer("protocols", "gossip", "gossip/ipscope", "gossip/members", "gossip/wire").on(pauses)
 	auction   = newLayer("auction", "bidding", "bidding/room").on(types, protocols)
 	core      = newLayer("core", "peer/core/...").on(auction)
 
 	// I/O that knows nothing of a node.
-	utilities = newLayer("utilities", "api/certs", "api/mounterr", "runtime/util/...", "runtime/oci")
+	utilities = newLayer("utilities", "api/certs", "api/mounterr", "api/sanitize", "runtime/util/...", "runtime/oci")
 	streams   = newLayer("streams", "api/attach").on(types)
 	httpAPI   = newLayer("HTTP", "api/...").on(streams, utilities)
 	links     = newLayer("links", "gossip/...").on(protocols, utilities)

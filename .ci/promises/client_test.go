@@ -15,10 +15,6 @@ import (
 // the client only call these interfaces.
 const added = ": added"
 
-// volumeNotComparable is the one break that cannot be mended: programs could compare values of api.Volume with == in a3dea1c, and the
-// releases after it promise a field that forbids that.
-const volumeNotComparable = "Volume: old is comparable, new is not"
-
 // TestGoClientStays compares the exported names of the packages that programs use as a Go client.
 func TestGoClientStays(t *testing.T) {
 	testkit.Integration(t)
@@ -38,17 +34,18 @@ func TestGoClientStays(t *testing.T) {
 		}
 		return string(out)
 	}
-	eachRelease(t, func(t *testing.T, r releasetest.Release) {
-		tree := r.Source(t)
-		for _, pkg := range []string{"./api", "./api/rest"} {
-			then := filepath.Join(t.TempDir(), "api.export")
-			apidiff(t, tree, "-w", then, pkg)
-			for line := range strings.Lines(apidiff(t, root, "-incompatible", then, pkg)) {
-				change := strings.TrimPrefix(strings.TrimSpace(line), "- ")
-				if !strings.HasSuffix(change, added) && change != volumeNotComparable {
-					t.Errorf("package %s: %s", pkg, change)
-				}
+
+	var breaks []string
+	tree := releasetest.Latest.Source(t)
+	for _, pkg := range []string{"./api", "./api/rest"} {
+		then := filepath.Join(t.TempDir(), "api.export")
+		apidiff(t, tree, "-w", then, pkg)
+		for line := range strings.Lines(apidiff(t, root, "-incompatible", then, pkg)) {
+			change := strings.TrimPrefix(strings.TrimSpace(line), "- ")
+			if !strings.HasSuffix(change, added) {
+				breaks = append(breaks, pkg+": "+change)
 			}
 		}
-	})
+	}
+	wantOnlyAnnounced(t, breaks)
 }

@@ -1,12 +1,14 @@
-// Package promises compares this tree with the releases: whatever a program did against one of them,
-// by the command line, the HTTP API or the Go client, has to work with every later build.
+// Package promises compares this tree with the latest release: whatever a program did against it, by the command line, the HTTP API or
+// the Go client, has to work with this build, unless the changelog announces the break.
 package promises_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,20 +18,20 @@ import (
 // root is the directory of the repository.
 const root = "../.."
 
-// eachRelease runs test as a subtest for each release.
-func eachRelease(t *testing.T, test func(t *testing.T, r releasetest.Release)) {
-	t.Helper()
-	for _, r := range releasetest.All {
-		t.Run(r.Version, func(t *testing.T) { test(t, r) })
-	}
+// announcedBreaks are the changes that the changelog announces for this build, as the tests name them. Empty the list with each release.
+var announcedBreaks = []string{
+	`./api: AwaitsNetwork: value changed from "waits for the network of " to "waiting for the network of "`,
+	"./api: WriteOptions.Older: removed",
 }
 
-// commandsPage returns the path of a release's command reference, which moved in 0.4.0.
-func commandsPage(r releasetest.Release) string {
-	if r.Format < releasetest.V04.Format {
-		return ".github/commands.md"
+// wantOnlyAnnounced fails for each break that is not announced.
+func wantOnlyAnnounced(t *testing.T, breaks []string) {
+	t.Helper()
+	for _, found := range breaks {
+		if !slices.Contains(announcedBreaks, found) {
+			t.Errorf("got the break %q since %s, want none that is not announced", found, releasetest.Latest.Version)
+		}
 	}
-	return ".github/docs/commands.md"
 }
 
 // read returns a file of this tree.
@@ -85,18 +87,20 @@ func words(page []byte) map[string]bool {
 }
 
 func TestCommandsStay(t *testing.T) {
-	now := words(read(t, ".github/docs/commands.md"))
-	eachRelease(t, func(t *testing.T, r releasetest.Release) {
-		then := words(r.File(t, commandsPage(r)))
-		if len(then) < 100 {
-			t.Fatalf("found %d commands and flags in the page of the release, want some hundred", len(then))
+	const path = ".github/docs/commands.md"
+	now := words(read(t, path))
+	then := words(releasetest.Latest.File(t, path))
+	if len(then) < 100 {
+		t.Fatalf("found %d commands and flags in the page of the release, want some hundred", len(then))
+	}
+
+	var breaks []string
+	for word := range then {
+		if !now[word] {
+			breaks = append(breaks, word+" is gone")
 		}
-		for word := range then {
-			if !now[word] {
-				t.Errorf("%s is gone: programs use it", word)
-			}
-		}
-	})
+	}
+	wantOnlyAnnounced(t, breaks)
 }
 
 // document is the part of an OpenAPI document that programs rely on.
@@ -132,30 +136,30 @@ func TestDocumentStays(t *testing.T) {
 		return d
 	}
 	now := parse(t, read(t, path))
-	eachRelease(t, func(t *testing.T, r releasetest.Release) {
-		then := parse(t, r.File(t, path))
-		if len(then.Paths) < 20 || len(then.Components.Schemas) < 20 {
-			t.Fatalf("the document of the release has %d paths and %d schemas, want more", len(then.Paths), len(then.Components.Schemas))
-		}
-		for path, operations := range then.Paths {
-			for method, old := range operations {
-				is, ok := now.Paths[path][method]
-				if !ok {
-					t.Errorf("%s %s is gone", method, path)
-					continue
-				}
-				compareOperations(t, method+" "+path, old, is)
+	then := parse(t, releasetest.Latest.File(t, path))
+	if len(then.Paths) < 20 || len(then.Components.Schemas) < 20 {
+		t.Fatalf("the document of the release has %d paths and %d schemas, want more", len(then.Paths), len(then.Components.Schemas))
+	}
+
+	var breaks []string
+	for path, operations := range then.Paths {
+		for method, old := range operations {
+			is, ok := now.Paths[path][method]
+			if !ok {
+				breaks = append(breaks, method+" "+path+" is gone")
+				continue
 			}
+			breaks = append(breaks, compareOperations(method+" "+path, old, is)...)
 		}
-		for name, old := range then.Components.Schemas {
-			compareSchemas(t, name, old, now.Components.Schemas[name])
-		}
-	})
+	}
+	for name, old := range then.Components.Schemas {
+		breaks = append(breaks, compareSchemas(name, old, now.Components.Schemas[name])...)
+	}
+	wantOnlyAnnounced(t, breaks)
 }
 
 // compareOperations finds parameters that are gone or newly required, and statuses that are gone.
-func compareOperations(t *testing.T, name string, then, now operation) {
-	t.Helper()
+func compareOperations(name string, then, now operation) (breaks []string) {
 	had, has := map[string]bool{}, map[string]bool{}
 	for _, p := range then.Parameters {
 		had[p.Name] = true
@@ -163,36 +167,37 @@ func compareOperations(t *testing.T, name string, then, now operation) {
 	for _, p := range now.Parameters {
 		has[p.Name] = true
 		if p.Required && !had[p.Name] {
-			t.Errorf("%s now requires %s", name, p.Name)
+			breaks = append(breaks, fmt.Sprintf("%s now requires %s", name, p.Name))
 		}
 	}
 	for p := range had {
 		if !has[p] {
-			t.Errorf("%s does not take %s any more", name, p)
+			breaks = append(breaks, fmt.Sprintf("%s does not take %s any more", name, p))
 		}
 	}
 	for status := range then.Responses {
 		if now.Responses[status] == nil {
-			t.Errorf("%s does not answer with %s any more", name, status)
+			breaks = append(breaks, fmt.Sprintf("%s does not answer with %s any more", name, status))
 		}
 	}
+	return breaks
 }
 
 // compareSchemas finds fields that are gone, or have another type. A field that got a null beside its
 // type names neither.
-func compareSchemas(t *testing.T, name string, then, now schema) {
-	t.Helper()
+func compareSchemas(name string, then, now schema) (breaks []string) {
 	a, _ := json.Marshal(then.Type)
 	b, _ := json.Marshal(now.Type)
 	if then.Type != nil && now.Type != nil && string(a) != string(b) || then.Ref != "" && now.Ref != "" && then.Ref != now.Ref {
-		t.Errorf("%s was %s%s, and is %s%s", name, a, then.Ref, b, now.Ref)
+		breaks = append(breaks, fmt.Sprintf("%s was %s%s, and is %s%s", name, a, then.Ref, b, now.Ref))
 	}
 	for field, old := range then.Properties {
 		is, ok := now.Properties[field]
 		if !ok {
-			t.Errorf("%s.%s is gone", name, field)
+			breaks = append(breaks, fmt.Sprintf("%s.%s is gone", name, field))
 			continue
 		}
-		compareSchemas(t, name+"."+field, old, is)
+		breaks = append(breaks, compareSchemas(name+"."+field, old, is)...)
 	}
+	return breaks
 }

@@ -65,7 +65,7 @@ var groups = []group{
 	},
 	{
 		name: "long", target: "test-all", cached: true, background: true,
-		about: "seeded random runs, planted bugs, and large or long-lived virtual clusters",
+		about: "the simulator's seeds, planted bugs, and large or long-lived virtual clusters",
 		owns:  runsLong,
 	},
 	{
@@ -130,10 +130,8 @@ var groups = []group{
 		},
 	},
 	{
-		name: "releases", target: "test-stores", about: "the reload and the upgrades of volumes again, from other releases",
-		owns: func(t test) bool {
-			return t.is("scenarios", "TestReloadFromOldestRelease", "TestDockerUpgradeFromOtherReleases")
-		},
+		name: "releases", target: "test-stores", about: "the upgrades of volumes again, from other releases",
+		owns: func(t test) bool { return t.is("scenarios", "TestDockerUpgradeFromOtherReleases") },
 	},
 	{
 		// In no target: make test-unprivileged drops the capabilities, and then runs it.
@@ -172,8 +170,8 @@ func smoke(t test) bool {
 // runsLong reports whether t is among the tests that would take the most of make test's time.
 func runsLong(t test) bool {
 	return t.is("scenarios/sim", "TestBugsAreCaught", "TestShrink", "TestPromises") ||
-		t.is("scenarios/datatest", "TestYear", "TestSeeds", "TestReceiverIsToldOfHalfAnHourOfShortOutages") ||
-		t.is("peer", "TestClusterThirty", "TestClusterJoinWhilePlacing", "TestClusterRandom", "TestClusterBadLinks") ||
+		t.is("scenarios/datatest", "TestReceiverIsToldOfHalfAnHourOfShortOutages") ||
+		t.is("peer", "TestClusterThirty", "TestClusterJoinWhilePlacing", "TestClusterBadLinks") ||
 		t.is("peer/internal/loop", "TestClusterQuietHour", "TestClusterSchedule")
 }
 

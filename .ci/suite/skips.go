@@ -14,6 +14,7 @@ var expectedSkips = []string{
 	`: only run by other tests$`,
 	`: this is a part of other tests$`,
 
+	`: draws random steps; make test-random runs it$`,
 	`^scenarios TestSoak: .* make soak$`,
 	`^peer TestHeapOfRemovedJobs: needs -removed.jobs$`, // a measurement of make bench
 

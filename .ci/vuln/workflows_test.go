@@ -21,6 +21,8 @@ type workflowStep struct {
 }
 
 type workflowJob struct {
+	Uses  string         `yaml:"uses"` // another workflow, which has the steps
+	Needs string         `yaml:"needs"`
 	Steps []workflowStep `yaml:"steps"`
 }
 
@@ -42,8 +44,12 @@ func TestWorkflowsUseTheNewestPatchOfGo(t *testing.T) {
 	want := directive[1] + ".x"
 	setsUpGo := func(step workflowStep) bool { return strings.HasPrefix(step.Uses, "actions/setup-go@") }
 
-	for _, file := range []string{"ci.yml", "release.yml"} {
+	for _, file := range []string{"ci.yml", "random.yml", "release.yml"} {
 		for name, job := range readJobs(t, file) {
+			if job.Uses != "" {
+				continue
+			}
+
 			at := slices.IndexFunc(job.Steps, setsUpGo)
 			if at < 0 {
 				t.Errorf("%s, job %s: got no step that sets up Go, want one", file, name)
@@ -53,6 +59,13 @@ func TestWorkflowsUseTheNewestPatchOfGo(t *testing.T) {
 				t.Errorf("%s, job %s: got %+v, want go-version %s with check-latest", file, name, got, want)
 			}
 		}
+	}
+}
+
+func TestReleaseWaitsForTheRandomTests(t *testing.T) {
+	jobs := readJobs(t, "release.yml")
+	if got, want := jobs[jobs["publish"].Needs].Uses, "./.github/workflows/random.yml"; got != want {
+		t.Errorf("the job publish waits for %q, want %q", got, want)
 	}
 }
 

@@ -8,7 +8,13 @@ permissions:
   contents: write # to publish the release
 
 jobs:
+  random:
+    uses: ./.github/workflows/random.yml
+    permissions:
+      contents: read
+
   publish:
+    needs: random
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:

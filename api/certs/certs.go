@@ -66,8 +66,8 @@ func newIssuer(seed []byte, name string, domains []string) (*Issuer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the root certificate: %w", err)
 	}
-	// The name stays when the cluster gets another key, and browsers refuse a second certificate with the same name and serial
-	// number. Clients find the root by its name and key, so one with the serial number 1, of an earlier release, works too.
+	// The name stays when the cluster gets another key, and browsers refuse a second certificate with the same name and serial number.
+	// Clients find the root by its name and key, so a stored root with the serial number 1 works too.
 	serial := sha256.Sum256(public)
 	root := &x509.Certificate{
 		SerialNumber: new(big.Int).SetBytes(serial[:16]), Subject: pkix.Name{CommonName: name},

@@ -16,6 +16,21 @@ import (
 // large is a cluster of 30 nodes, which has run 400 tasks since an event two hours ago.
 type large struct{ api.Service }
 
+func (large) Domains(context.Context) ([]api.DomainStatus, error) { return nil, nil }
+func (large) OutdatedImages(context.Context, bool) (api.ImageReport, error) {
+	return api.ImageReport{}, nil
+}
+func (large) Stats(context.Context, api.StatsFilter) (api.Stats, error) { return api.Stats{}, nil }
+func (large) NodeLoss(context.Context, string) (api.NodeLoss, error)    { return api.NodeLoss{}, nil }
+
+func (large) Alerts(context.Context) ([]api.Alert, error) {
+	return nil, api.Errorf(api.NotReady, "the node is starting")
+}
+
+func (large) ProjectReleases(context.Context, string, api.ReleaseQuery) ([]api.ProjectRelease, error) {
+	return nil, api.Errorf(api.NotReady, "the node is starting")
+}
+
 func nodeID(i int) api.NodeID { return api.NodeID(fmt.Sprintf("12D3KooW%08dxxxx", i)) }
 
 func (large) Cluster(context.Context) (api.Cluster, error) {

@@ -116,8 +116,8 @@ async function convert(text, query = '') {
 /** Returns the warnings in the headers of a response. @param {Response} answer @returns {any[]} */
 const warningsIn = (answer) => JSON.parse(`[${answer.headers.get('Orch-Request-Warning') || ''}]`);
 
-/** Returns the job in the response to a write. With older members, only the headers have its warnings. @param {Response} answer */
-const jobIn = async (answer) => ({ warnings: warningsIn(answer), ...await answer.json() });
+/** Returns the job in the response to a write. @param {Response} answer */
+const jobIn = async (answer) => ({ warnings: [], ...await answer.json() });
 
 const jobHeaders = { 'Content-Type': 'application/json', 'Orch-Format': '6' };
 

@@ -113,7 +113,7 @@ func (s *shop) Volume(ctx context.Context, _ string) ([]api.VolumeCopy, error) {
 var (
 	admin    = api.Token{Role: api.AdminRole}
 	reader   = api.Token{Role: api.ReadRole}
-	owner    = api.Token{Role: api.DeployRole, Projects: []string{"shop"}}
+	owner    = api.Token{Role: api.DeployRole, Projects: []string{"shop"}, Allow: []string{api.AllowNetworkVolumes}}
 	stranger = api.Token{Role: api.DeployRole, Projects: []string{"blog"}}
 )
 

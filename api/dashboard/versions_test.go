@@ -202,7 +202,7 @@ func TestVersionsWithTheSameNumber(t *testing.T) {
 
 // All viewers ask one Page, so that none may get what was made for another.
 func TestRightsOnVersions(t *testing.T) {
-	trusted := api.Token{Role: api.DeployRole, Projects: []string{"shop"}, Allow: []string{api.AllowPrivileged}}
+	trusted := api.Token{Role: api.DeployRole, Projects: []string{"shop"}, Allow: []string{api.AllowPrivileged, api.AllowNetworkVolumes}}
 	const all = "logs requests rollback rollback-project shell update values"
 	for _, c := range []struct {
 		privileged bool
@@ -254,7 +254,7 @@ func TestReleases(t *testing.T) {
 	shows(t, newDeployed(), "?project=shop", "Release 3", `ok">current`, "&lt;script", "(db:3)", "Release 2", `bad">failed`, "Release 1",
 		`data-release="1" data-with-data="db"`)
 	lacks(t, newDeployed(), "?project=shop", `data-release="2"`, `data-release="3"`)
-	shows(t, newShop(), "?project=shop", "shop-db", "This node does not support project releases.")
+	shows(t, newShop(), "?project=shop", "shop-db", "The node is starting.")
 }
 
 // withImageVolume is a shop whose database has no mounts, and keeps its data in a VOLUME of its image.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/internal/optional"
 )
 
 // volumesView shows all named volumes, or the one with the name Only.
@@ -118,12 +117,10 @@ type volumeSizer interface {
 	VolumeSizes(ctx context.Context, node api.NodeID) (map[string]api.Bytes, error)
 }
 
-var sizeSource = optional.Interface[volumeSizer]{Missing: "this node does not report volume sizes"}
-
 // addSizes sets the sizes that the nodes report in time.
 func (p *Page) addSizes(ctx context.Context, volumes []volume) {
-	source, err := sizeSource.Of(p.service)
-	if err != nil {
+	source, isNode := p.service.(volumeSizer)
+	if !isNode {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, extraWait)

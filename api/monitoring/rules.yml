@@ -41,7 +41,7 @@ groups:
           severity: warning
         annotations:
           summary: Node {{ $labels.node }} is up but cannot be scraped
-          description: The node may run an older version of orch. To list versions, run orch nodes -o wide.
+          description: The node may be overloaded, or unreachable from the node that Prometheus scrapes. To check, run orch status.
 
       # The last two need a history, which orch does not keep.
       - alert: OrchDiskFillsUp

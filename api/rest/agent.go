@@ -12,6 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
+const pathReady = "/readyz"
+
 // Routes for the local agent.
 var (
 	getIndex = route{
@@ -33,7 +35,7 @@ var (
 		about: "check liveness; returns 200 while the agent is running",
 	}
 	getReady = route{
-		id: "getReady", method: "GET", path: "/readyz",
+		id: "getReady", method: "GET", path: pathReady,
 		rights: allRoles,
 		media:  textOnly, handle: (*Server).ready,
 		fails: []api.Code{api.NotReady},

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/sanitize"
 )
 
 // Anybody can cause a refusal, so a node logs only refusalBurst of them at once, and then one per refusalEvery.
@@ -33,7 +34,7 @@ type auditRecord struct {
 	isRefused  bool   // authentication failed
 	isHarmless bool   // the body asks for a dry run or is a heartbeat
 	name       string // the object that the body names
-	command    string // logged only if it is forbidden, since the task's node logs the others
+	command    string // the program; logged only if it is forbidden, since the task's node logs the others
 	status     int    // replaces the status 101 of a WebSocket whose command is forbidden
 }
 
@@ -41,7 +42,7 @@ type auditKey struct{}
 
 func auditOf(r *http.Request) *auditRecord { return r.Context().Value(auditKey{}).(*auditRecord) }
 
-// auditBody adds a decoded body to the audit record of r. A body can contain secrets, so only its name or command is logged.
+// auditBody adds a decoded body to the audit record of r. A body can contain secrets, so only its name or program is logged.
 func auditBody(r *http.Request, body any) {
 	record := auditOf(r)
 	switch body := body.(type) {
@@ -52,7 +53,7 @@ func auditBody(r *http.Request, body any) {
 	case *api.TokenRequest:
 		record.name = body.Name
 	case *api.Exec:
-		record.command = strings.Join(body.Command, " ")
+		record.command = sanitize.Program(body.Command)
 	case *api.LockRequest:
 		record.isHarmless = body.Action == api.LockRenew
 	case *api.PathRequest:
@@ -135,7 +136,7 @@ func (a *auditRecord) fields(r *http.Request, status int, isWrite bool) logrus.F
 		fields["dry_run"] = true
 	}
 	if a.command != "" && status == http.StatusForbidden {
-		fields["command"] = fmt.Sprintf("%.200s", a.command)
+		fields["command"] = a.command
 	}
 	return fields
 }

@@ -19,7 +19,12 @@ import (
 // name.
 func (s *Server) authenticate(r *http.Request) (who caller, err error) {
 	who = s.callerOf(r)
-	if who.Role == "" && r.URL.Path != pathHealth {
+	if who.Role == "" && !isPublic(r) {
+		if isLocal(r) && bearer(r) == "" {
+			return who, api.Errorf(api.Unauthorized,
+				"the API token is missing, and only root, the agent's user and Docker's group need none").WithHint(LocalUserHint)
+		}
+
 		hint := "send the header Authorization: Bearer TOKEN; to print the token, run on a node: orch token --api"
 		if s.shouldUseTLS(r) {
 			hint = "use https:// with the same address, because plain HTTP exposes the token. Then " + hint
@@ -36,6 +41,14 @@ func (s *Server) authenticate(r *http.Request) (who caller, err error) {
 	}
 	return who, nil
 }
+
+// isPublic reports whether r needs no role. Readiness is public only on the node, because its errors describe the cluster.
+func isPublic(r *http.Request) bool {
+	return r.URL.Path == pathHealth || r.URL.Path == pathReady && isLocal(r)
+}
+
+// isLocal reports whether r arrived at an address that other hosts cannot reach.
+func isLocal(r *http.Request) bool { return overUnix(r) || overLoopback(r) }
 
 // overUnix reports whether r arrived on a Unix socket. Web pages cannot reach such a socket, and its clients send an arbitrary Host.
 func overUnix(r *http.Request) bool {

@@ -85,7 +85,8 @@ type Client struct {
 }
 
 // NewClient returns a Client that tries the given endpoints in order. Each has the form "host:port", "http://host:port",
-// "https://host:port" or "unix:///path". NewClient does not open a connection.
+// "https://host:port" or "unix:///path". An address without a scheme uses HTTPS, unless it is loopback. NewClient does not open a
+// connection.
 //
 // The token is an API token, and may be empty. A join token is ignored, because the API never accepts one for authentication.
 //

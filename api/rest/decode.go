@@ -74,6 +74,7 @@ func position(body []byte, err error) string {
 type decoder struct {
 	wrong   []api.FieldError // malformed values
 	unknown []api.FieldError // unknown fields
+	invalid []api.FieldError // well-formed values that cannot be stored
 	planned []api.FieldError // fields that this version does not support yet
 	tooLong []api.FieldError // lists with more than maxItems
 
@@ -94,11 +95,14 @@ func add(to *[]api.FieldError, at, format string, args ...any) {
 
 // err combines the field errors into one error with the code of the most severe kind. It returns nil if there are none.
 func (d *decoder) err(subject string) error {
-	all := slices.Concat(d.wrong, d.unknown, d.planned, d.tooLong)
+	all := slices.Concat(d.wrong, d.unknown, d.invalid, d.planned, d.tooLong)
 	if len(all) == 0 {
 		return nil
 	}
 	e := &api.Error{Code: api.NotSupported, Detail: subject + " has fields that this version does not support yet"}
+	if len(d.invalid) > 0 {
+		e.Code, e.Detail = api.Invalid, "the job is not valid"
+	}
 	if len(d.unknown) > 0 {
 		e.Code, e.Detail = api.UnknownField, subject+" has fields that are unknown to this version"
 	}
@@ -180,11 +184,16 @@ func (d *decoder) members(raw json.RawMessage, at string, each func(key string, 
 
 // object decodes a JSON object into the fields of a struct.
 func (d *decoder) object(raw json.RawMessage, v reflect.Value, at string) {
-	isJob := v.Type() == reflect.TypeFor[api.Job]()
+	job, isJob := v.Addr().Interface().(*api.Job)
+	var networks []string
 	d.members(raw, at, func(key string, item json.RawMessage, at string) {
 		index, known := d.fieldsOf(v.Type())[key]
 		switch {
 		case isJob && readOnly(key):
+		case isJob && key == "networks":
+			if string(item) != "null" {
+				d.value(item, reflect.ValueOf(&networks).Elem(), at)
+			}
 		case isJob && key == "project":
 			add(&d.planned, at, "is not supported in this version; set the project with the label orch.project")
 		case !known:
@@ -195,6 +204,15 @@ func (d *decoder) object(raw json.RawMessage, v reflect.Value, at string) {
 			d.value(item, v.FieldByIndex(index), at)
 		}
 	})
+
+	// The field networks is stored in a label, so it is applied after the field labels, wherever that is in the object.
+	if networks != nil && len(d.wrong) == 0 {
+		if e, ok := errors.AsType[*api.Error](job.ChooseNetworks(networks)); ok {
+			for _, field := range e.Fields {
+				add(&d.invalid, at+strings.TrimPrefix(field.Pointer, "#"), "%s", field.Detail)
+			}
+		}
+	}
 }
 
 // fieldsOf returns the indexes of the fields of the struct t, including those of embedded structs, by their names in JSON.
@@ -251,7 +269,8 @@ func unquote(raw json.RawMessage) string {
 // jobSynonyms maps the names that Compose, Nomad and Kubernetes use to the fields of a job.
 var jobSynonyms = map[string]string{
 	"args": "command", "cmd": "command", "container_name": "name", "count": "replicas", "environment": "env", "instances": "replicas",
-	"mounts": "volumes", "pull_policy": "pull", "scale": "replicas", "stop_grace_period": "stop_timeout", "workdir": "working_dir",
+	"mounts": "volumes", "network": "networks", "pull_policy": "pull", "scale": "replicas", "stop_grace_period": "stop_timeout",
+	"workdir": "working_dir",
 }
 
 // suggestField returns a "did you mean" suggestion for an unknown key of the struct t, or "". It considers the names of t's fields, and

@@ -29,6 +29,8 @@ var noon = time.Date(2026, 1, 2, 12, 0, 0, 123456789, time.UTC)
 
 // fake is a Service that keeps jobs in a map.
 type fake struct {
+	api.Service // nil; a test that needs another method adds it
+
 	inVain atomic.Bool // WaitJob waits until ctx ends and does not reach its goal
 
 	mu       sync.Mutex // guards the following fields

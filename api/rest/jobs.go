@@ -43,8 +43,8 @@ var (
 		rights:  rights{read: no, deploy: stored},
 		query:   []parameter{dryRunParam},
 		example: jobExample,
-		fails: []api.Code{api.JobExists, api.VolumeDiffers, api.PortTaken, api.DomainTaken, api.SecretNotFound,
-			api.Stale, api.KeyReused, api.NewerRelease},
+		fails: []api.Code{api.JobExists, api.VolumeDiffers, api.PortTaken, api.DomainTaken, api.GuardLost, api.SecretNotFound,
+			api.Stale, api.KeyReused, api.NewerRelease, api.NeedsIsolation},
 		about: `create a job: {"name":"web","image":"nginx","replicas":3}`,
 	})
 	getJob = jsonRoute((*Server).job, route{
@@ -65,15 +65,15 @@ var (
 		rights:  rights{read: no, deploy: stored},
 		query:   []parameter{dryRunParam},
 		example: jobExample,
-		fails: []api.Code{api.VolumeDiffers, api.PortTaken, api.DomainTaken, api.SecretNotFound,
-			api.Stale, api.KeyReused, api.NewerRelease},
+		fails: []api.Code{api.VolumeDiffers, api.PortTaken, api.DomainTaken, api.GuardLost, api.SecretNotFound,
+			api.Stale, api.KeyReused, api.NewerRelease, api.NeedsIsolation},
 		about: "create a job or replace its specification; If-Match and If-None-Match make it conditional",
 	})
 	removeJob = nameWriteRoute(api.Service.Remove, route{
 		id: "removeJob", method: "DELETE", path: pathJob,
 		rights: rights{read: no, deploy: ownJobs},
 		query:  []parameter{forceParam},
-		fails:  jobWriteErrors,
+		fails:  append(slices.Clone(jobWriteErrors), api.GuardLost),
 		about:  "remove a job and stop its tasks; force=true kills them at once",
 	})
 	scaleJob = bodyWriteRoute(func(s api.Service, ctx context.Context, name string, in scaling, o api.WriteOptions) (api.Written, error) {

@@ -6,10 +6,7 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/internal/optional"
 )
-
-var metricsSource = optional.Interface[metricsReader]{Missing: "this server has no metrics of other nodes"}
 
 // Routes that let Prometheus scrape all nodes through one node. Each node is a separate target, so a dead or slow node shows as down
 // without affecting the series of other nodes.
@@ -94,9 +91,9 @@ func (s *Server) metricsOfNode(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Server) writeMetrics(w http.ResponseWriter, read func(metricsReader) ([]byte, error)) error {
-	reader, err := metricsSource.Of(s.cfg.Service)
-	if err != nil {
-		return err
+	reader, isNode := s.cfg.Service.(metricsReader)
+	if !isNode {
+		return api.Errorf(api.NotSupported, "this server has no metrics of nodes")
 	}
 	text, err := read(reader)
 	if err != nil {

@@ -96,7 +96,7 @@ var (
 		rights:  adminsOnly,
 		example: `{"job":"nightly"}`,
 		status:  201,
-		fails: append(slices.Clone(nodeCallErrors), api.JobNotFound, api.JobExists, api.PortTaken,
+		fails: append(slices.Clone(nodeCallErrors), api.JobNotFound, api.JobExists, api.PortTaken, api.GuardLost,
 			api.KeyReused),
 		about: `restore a job that a node has set aside: {"job":"web"}`,
 	})

@@ -119,6 +119,10 @@ func (s schemas) words(t reflect.Type) object {
 	return o
 }
 
+// aboutNetworks describes the only field of a request that [api.Job] lacks. The decoder stores it with [api.Job.ChooseNetworks].
+const aboutNetworks = `the full names of the networks to join, such as "shop_default", in place of the project's default network. ` +
+	`The name "default" means that network. The list replaces the label "orch.networks", in which responses show it`
+
 func (s schemas) structure(t reflect.Type, sent bool) object {
 	o := object{"type": "object"}
 	properties, must := object{}, []string{}
@@ -163,6 +167,9 @@ func (s schemas) structure(t reflect.Type, sent bool) object {
 		if !optional && !sent || sent && slices.Contains(required[t.Name()], name) {
 			must = append(must, name)
 		}
+	}
+	if sent && t == reflect.TypeFor[api.Job]() {
+		properties["networks"] = object{"type": "array", "items": object{"type": "string"}, "description": aboutNetworks}
 	}
 	o["properties"] = properties
 	if len(must) > 0 {

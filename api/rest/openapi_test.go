@@ -393,20 +393,20 @@ func headers() object {
 		"ETag":             "the version of the job; for other responses, the same as Orch-Revision",
 		"Link":             "the next page, if there are more than limit",
 		"Location":         "the path of the job",
-		"Orch-Consistency": "ordered, if the request behaved as on a single server; otherwise unordered; reason=timeout (or membership, minority, older-node). Errors can have it too. A read that sends this header with the value local gets the node's own view",
+		"Orch-Consistency": "ordered, if the request behaved as on a single server; otherwise unordered; reason=timeout (or membership, minority). Errors can have it too. A read that sends this header with the value local gets the node's own view",
 		"Orch-Durable":     "how many nodes have the write on disk, and how many must have it for it to be safe: 3/3. Except for jobs, it can be missing if the cluster state has not changed",
 		"Orch-Existed":     "true if nothing was written, because the job was already up to date",
 		"Orch-Node":        "the responding node: vps1;id=8Qm3vT4k",
 		"Orch-Refused":     "the registry's error message, percent-encoded, if the image requires a different login",
 		"Orch-Revision":    "changes whenever the content of the response changes; can be sent in If-None-Match",
 		"Orch-Unresolved":  "why the image's digest could not be looked up, percent-encoded; an unchanged image keeps its digest",
-		"Orch-View":        "how much of the cluster that node sees: alive=2, known=3, synced, isolated",
+		"Orch-View":        "how much of the cluster that node sees, and its protocol version: alive=2, known=3, synced, isolated, protocol=4",
 		"Retry-After":      "how many seconds to wait before trying again",
 		"WWW-Authenticate": "Bearer",
 		"Warning":          "199: how many nodes have the write on disk so far; 299: a task will not get its newest data",
 
 		"Orch-Request-Warning": "one Warning as JSON, repeated for as many as fit in 2500 bytes. " +
-			"While a member runs 0.8.0 or earlier, the body has no warnings. A rollback sends it as a trailer",
+			"A rollback sends it as a trailer",
 		"Orch-Log-Unreachable": "up to 32 nodes whose lines are missing, " +
 			"because they were known to be unreachable when the response began: n2, n5",
 		"Orch-Log-Faults": "sent as a trailer after text: up to 100 tasks whose lines are missing for any reason, " +

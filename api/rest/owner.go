@@ -5,12 +5,16 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 )
 
 // errElsewhere indicates that the server is on another host.
 var errElsewhere = errors.New("the server is on another host")
+
+// errNoSocket indicates that the socket does not exist, or that the kernel did not report it.
+var errNoSocket = errors.New("socket not found")
 
 // ownerOf returns the uid of the user who runs the server at the other end of conn. It fails with
 // errElsewhere if the server is on another host.
@@ -26,6 +30,29 @@ func ownerOf(ctx context.Context, conn net.Conn) (int, error) {
 	return tcpOwner(ctx, server, client)
 }
 
+// clientOf returns the client's socket of an accepted connection. It fails unless a program of this host has that socket open.
+func clientOf(ctx context.Context, conn net.Conn) (socket, error) {
+	tcp, ok := conn.(*net.TCPConn)
+	if !ok {
+		return socket{}, errNoSocket
+	}
+
+	server := addrPort(conn.LocalAddr().String())
+	client := addrPort(conn.RemoteAddr().String())
+	sockets, err := clientSockets(ctx, server, client)
+	if err != nil {
+		return socket{}, err
+	}
+	i := slices.IndexFunc(sockets, func(s socket) bool { return s.local == client && s.remote == server && s.open && !s.connecting })
+	if i < 0 {
+		return socket{}, errNoSocket
+	}
+
+	// After a reset, the same addresses can belong to a new connection of another user. An empty write then fails.
+	_, err = tcp.Write(nil)
+	return sockets[i], err
+}
+
 // addrPort parses an address and normalizes it for comparison.
 func addrPort(s string) netip.AddrPort {
 	a, _ := netip.ParseAddrPort(s) // if that fails, the zero value matches no address
@@ -37,6 +64,8 @@ type socket struct {
 	local, remote netip.AddrPort // the remote port of a listener is 0
 	uid           int            // the socket's owner
 	open          bool           // a program has it open; false if the connection is not accepted yet or already closed
+	connecting    bool           // it has sent a SYN, and has no connection yet
+	inode         uint64         // identifies an open socket among the files of a process; only on Linux
 }
 
 // listenerAt returns the socket that accepts connections to server. A listener on exactly that
@@ -61,8 +90,8 @@ func listenerAt(sockets []socket, server netip.AddrPort) (best socket, ok bool) 
 	return best, most > 0
 }
 
-// readLsof parses the listeners that lsof -Fun prints. Each program has a line "p" with its pid and
-// a line "u" with its uid, followed by a line "n" with the address of each socket.
+// readLsof parses the sockets that lsof -Fun prints. Each program has a line "p" with its pid and
+// a line "u" with its uid, followed by a line "n" for each socket: "LOCAL" or "LOCAL->REMOTE".
 func readLsof(out string) (all []socket) {
 	uid := -1 // unknown
 	for line := range strings.Lines(out) {
@@ -78,7 +107,8 @@ func readLsof(out string) (all []socket) {
 			if port, ok := strings.CutPrefix(value, "*:"); ok {
 				value = "[::]:" + port
 			}
-			all = append(all, socket{local: addrPort(value), uid: uid})
+			local, remote, _ := strings.Cut(value, "->")
+			all = append(all, socket{local: addrPort(local), remote: addrPort(remote), uid: uid, open: true})
 		}
 	}
 	return all

@@ -2,7 +2,6 @@ package rest
 
 import (
 	"encoding/binary"
-	"errors"
 	"net/netip"
 	"time"
 
@@ -30,15 +29,12 @@ type diagRequest struct {
 
 // diagResponse is struct inet_diag_msg.
 type diagResponse struct {
-	Family     uint8
-	_          [3]byte
-	ID         diagID
-	_          [12]byte
-	UID, Inode uint32
+	Family, State uint8
+	_             [2]byte
+	ID            diagID
+	_             [12]byte
+	UID, Inode    uint32
 }
-
-// errNoSocket indicates that the socket does not exist, or that the kernel did not report it.
-var errNoSocket = errors.New("socket not found")
 
 // serverSockets returns the listener at server and the server's end of a connection. It fails unless it finds both.
 func serverSockets(server, client netip.AddrPort) ([]socket, error) {
@@ -83,7 +79,7 @@ func findSocket(local, remote netip.AddrPort) (socket, error) {
 	}
 	return socket{
 		local: at(resp.ID.Local, resp.ID.LocalPort), remote: at(resp.ID.Remote, resp.ID.RemotePort),
-		uid: int(resp.UID), open: resp.Inode != 0,
+		uid: int(resp.UID), open: resp.Inode != 0, connecting: resp.State == unix.BPF_TCP_SYN_SENT, inode: uint64(resp.Inode),
 	}, nil
 }
 

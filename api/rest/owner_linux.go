@@ -6,6 +6,9 @@ import (
 	"io/fs"
 	"net"
 	"net/netip"
+	"os"
+	"slices"
+	"strings"
 
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
@@ -40,17 +43,47 @@ func tcpOwner(_ context.Context, server, client netip.AddrPort) (int, error) {
 
 // ownerIn is like tcpOwner, but reads the socket tables of the procfs mounted at proc.
 func ownerIn(proc string, server, client netip.AddrPort) (int, error) {
-	kernel, err := procfs.NewFS(proc)
+	sockets, err := socketsIn(proc)
 	if err != nil {
 		return 0, err
+	}
+	return ownerAmong(sockets, server, client)
+}
+
+// clientSockets returns sockets of this host, among which is the client's end of a connection if that exists. Like tcpOwner, it falls back
+// to the socket tables, because some sandboxes have no sock_diag.
+func clientSockets(_ context.Context, server, client netip.AddrPort) (sockets []socket, err error) {
+	end, err := findSocket(client, server)
+	sockets = []socket{end}
+	if err != nil {
+		sockets, err = socketsIn("/proc")
+	}
+	return slices.DeleteFunc(sockets, func(s socket) bool { return isUnmapped(s.uid) }), err
+}
+
+// isUnmapped reports whether uid may stand for any user outside the user namespace of this process.
+func isUnmapped(uid int) bool {
+	const overflowUID, allUIDs = 65534, "4294967295"
+	if uid != overflowUID {
+		return false
+	}
+	mapping, err := os.ReadFile("/proc/self/uid_map") // missing if the kernel has no user namespaces
+	return err == nil && !strings.Contains(string(mapping), allUIDs)
+}
+
+// socketsIn returns all TCP sockets in the tables of the procfs mounted at proc.
+func socketsIn(proc string) ([]socket, error) {
+	kernel, err := procfs.NewFS(proc)
+	if err != nil {
+		return nil, err
 	}
 	table, err := kernel.NetTCP() //nolint:staticcheck // this is for when netlink gives no answer
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	table6, err := kernel.NetTCP6()                    //nolint:staticcheck // as for NetTCP above
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the kernel may have no IPv6
-		return 0, err
+		return nil, err
 	}
 	at := func(ip net.IP, port uint64) netip.AddrPort {
 		a, _ := netip.AddrFromSlice(ip)
@@ -58,10 +91,12 @@ func ownerIn(proc string, server, client netip.AddrPort) (int, error) {
 	}
 	var sockets []socket
 	for _, row := range append(table, table6...) {
-		sockets = append(sockets,
-			socket{local: at(row.LocalAddr, row.LocalPort), remote: at(row.RemAddr, row.RemPort), uid: int(row.UID), open: row.Inode != 0})
+		sockets = append(sockets, socket{
+			local: at(row.LocalAddr, row.LocalPort), remote: at(row.RemAddr, row.RemPort),
+			uid: int(row.UID), open: row.Inode != 0, connecting: row.St == unix.BPF_TCP_SYN_SENT, inode: row.Inode,
+		})
 	}
-	return ownerAmong(sockets, server, client)
+	return sockets, nil
 }
 
 // ownerAmong returns the uid that owns the server's end of a connection. It prefers the accepted socket to the listener, because another

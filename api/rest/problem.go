@@ -35,6 +35,7 @@ var kinds = map[api.Code]struct {
 	api.JobNotFound:     {http.StatusNotFound, "no such job"},
 	api.VolumeNotFound:  {http.StatusNotFound, "no such volume"},
 	api.ImageNotFound:   {http.StatusNotFound, "no such image"},
+	api.NeedsIsolation:  {http.StatusConflict, "the job needs network isolation"},
 	api.RelayInUse:      {http.StatusConflict, "the node is the only relay for some nodes"},
 	api.VolumeInUse:     {http.StatusConflict, "the volume is in use"},
 	api.SecretNotFound:  {http.StatusNotFound, "no such secret"},
@@ -74,6 +75,7 @@ var kinds = map[api.Code]struct {
 
 	api.DomainNotFound:   {http.StatusNotFound, "no such domain"},
 	api.DomainTaken:      {http.StatusConflict, "the domain is taken"},
+	api.GuardLost:        {http.StatusConflict, "a path would lose its access rules"},
 	api.AddressNotFound:  {http.StatusNotFound, "no such floating address"},
 	api.ReceiverNotFound: {http.StatusNotFound, "no such receiver"},
 }

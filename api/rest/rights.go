@@ -33,7 +33,7 @@ func (s *Server) permit(rt route, r *http.Request) error {
 	may := rt.rights
 	check := no
 	switch {
-	case who.Role == api.AdminRole || rt.path == pathHealth:
+	case who.Role == api.AdminRole || isPublic(r):
 		return nil
 	case who.Role == api.ReadRole && may.read != nil:
 		check = may.read

@@ -17,7 +17,7 @@ import (
 // tokens are the tokens of a server in these tests, by value.
 var tokens = map[string]api.Token{
 	api.TokenPrefix + "READ":  {Name: "viewer", Role: api.ReadRole},
-	api.TokenPrefix + "SHOP":  {Name: "ci", Role: api.DeployRole, Projects: []string{"shop"}},
+	api.TokenPrefix + "SHOP":  {Name: "ci", Role: api.DeployRole, Projects: []string{"shop"}, Allow: []string{api.AllowNetworkVolumes}},
 	api.TokenPrefix + "ADMIN": {Name: "boss", Role: api.AdminRole},
 	api.TokenPrefix + "LATER": {Name: "later", Role: "a role of a later release"},
 }

@@ -41,6 +41,10 @@ func (t *trusted) overTLS(dial transportDial) transportDial {
 		ctx, cancel := context.WithTimeout(ctx, secureTimeout)
 		defer cancel()
 		if err := secure.HandshakeContext(ctx); err != nil {
+			if errors.As(err, new(tls.RecordHeaderError)) {
+				err = withheld("if the network is safe for a token in clear text, write http://"+address,
+					"the server at %s does not speak HTTPS", address)
+			}
 			return nil, errors.Join(err, conn.Close())
 		}
 		if err := t.checkServer(ctx, secure, host); err != nil {

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -60,5 +61,37 @@ func TestUntrustedServerDoesNotHideAnUnknownOutcome(t *testing.T) {
 	_, err := dial(t, "secret", hangsUp, untrusted).Stop(t.Context(), "web", api.WriteOptions{})
 	if !errors.Is(err, rest.ErrOutcomeUnknown) || !errors.Is(err, rest.ErrWithheld) {
 		t.Errorf("got %v, want both ErrOutcomeUnknown and ErrWithheld", err)
+	}
+}
+
+func TestAddressWithoutASchemeUsesHTTPSUnlessItIsLocal(t *testing.T) {
+	for given, want := range map[string]string{
+		"10.0.0.5:7070":           "https://10.0.0.5:7070",
+		"10.0.0.5:7070/":          "https://10.0.0.5:7070/",
+		"first:7070":              "https://first:7070",
+		"localhost.example:7070":  "https://localhost.example:7070",
+		"[2001:db8::5]:7070":      "https://[2001:db8::5]:7070",
+		"http://10.0.0.5:7070":    "http://10.0.0.5:7070",
+		"localhost:7070":          "localhost:7070",
+		"127.0.0.2:7070":          "127.0.0.2:7070",
+		"[::1]:7070":              "[::1]:7070",
+		"[::ffff:127.0.0.1]:7070": "[::ffff:127.0.0.1]:7070",
+		"0.0.0.0:7070":            "0.0.0.0:7070",
+		"unix:///run/orch.sock":   "unix:///run/orch.sock",
+	} {
+		equal(t, given, dial(t, "secret", given).Address(), want)
+	}
+}
+
+func TestServerWithoutTLSGetsNoToken(t *testing.T) {
+	plain := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		t.Errorf("got a request for %s, want none", r.URL)
+	}))
+	defer plain.Close()
+
+	_, err := dial(t, "secret", "https://"+plain.Listener.Addr().String()).Jobs(t.Context())
+	var refusal *api.Error
+	if !errors.Is(err, rest.ErrWithheld) || !errors.As(err, &refusal) || !strings.Contains(refusal.Hint, plain.URL) {
+		t.Errorf("got %v, want ErrWithheld with a hint that names %s", err, plain.URL)
 	}
 }

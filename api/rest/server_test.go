@@ -64,7 +64,7 @@ func TestGoodRequests(t *testing.T) {
 		"Content-Type", "application/json; charset=utf-8", "Origin", srv.URL, "Sec-Fetch-Site", "same-origin"))
 	equal(t, "status", res.StatusCode, 201)
 	for key, want := range map[string]string{"Location": "/v1/jobs/web", "ETag": `"1-abcd"`, "Orch-Durable": "3/3", "Warning": "",
-		"Content-Type": "application/json", "Orch-View": "alive=2, known=3, synced", "Cache-Control": "no-store"} {
+		"Content-Type": "application/json", "Orch-View": "alive=2, known=3, synced, protocol=4", "Cache-Control": "no-store"} {
 		equal(t, key, res.Header.Get(key), want)
 	}
 	want := api.NewJob()

@@ -44,7 +44,7 @@ func (t *trusted) check(ctx context.Context, conn net.Conn) error {
 	}
 	at := conn.RemoteAddr()
 	if err != nil {
-		return withheld("run this command as root, or restart the agent with this version of orch",
+		return withheld("run this command as root",
 			"cannot determine who owns the process listening on %s (%v)", at, err)
 	}
 	name := "the user with ID " + strconv.Itoa(owner)
@@ -52,8 +52,8 @@ func (t *trusted) check(ctx context.Context, conn net.Conn) error {
 		name = "the user " + u.Username
 	}
 	return withheld(
-		"if the process is your agent, run this command as the same user or upgrade the agent; otherwise stop the process or give "+
-			"your agent another port",
+		"if the process is your agent, run this command as the same user; with an API token, you can also put https:// before the "+
+			"address. Otherwise stop the process or give your agent another port",
 		"the process listening on %s belongs to %s, not to root or you", at, name)
 }
 

@@ -350,7 +350,7 @@ func TestServerSurvivesBadRequests(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		me, other := c.node(mem(100)), c.node(mem(100))
 		connect(t, me, other)
-		bad := [][]byte{frame("{"), frame(`{"wire":1}`), frame(`[]`), {0xff, 0xff, 0xff, 0x7f, 1, 2, 3}, frame(""), {5, 'a'},
+		bad := [][]byte{frame("{"), frame(`{"wire":4}`), frame(`[]`), {0xff, 0xff, 0xff, 0x7f, 1, 2, 3}, frame(""), {5, 'a'},
 			frame(strings.Repeat(`{"slots":[`, 1000)), frame(`{"slots":[{}` + strings.Repeat(",{}", 1<<17) + `]}`)}
 		for i, raw := range bad {
 			if got, err := ask(t, me, other, auctions.BidProtocol, raw); err == nil {

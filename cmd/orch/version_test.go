@@ -3,6 +3,9 @@ package main
 import (
 	"runtime/debug"
 	"testing"
+
+	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
 func TestCommitOf(t *testing.T) {
@@ -20,5 +23,12 @@ func TestCommitOf(t *testing.T) {
 		if got := commitOf(info); got != c.want {
 			t.Errorf("module %s, revision %q: got commit %q, want %q", c.module, c.revision, got, c.want)
 		}
+	}
+}
+
+// Package rest may not import package wire, so it repeats the number.
+func TestAPIAnnouncesTheNewestProtocol(t *testing.T) {
+	if rest.Protocol != wire.MaxVersion {
+		t.Errorf("got the protocol %d in the Orch-View header, want %d", rest.Protocol, wire.MaxVersion)
 	}
 }

@@ -33,7 +33,7 @@
 // partition that lasts for days. Serf has a similar file, but clears it on a graceful shutdown.
 //
 // Nodes that have left or were removed ([Membership.Remove]) are deleted from the book, and are not dialled any
-// more, not even as seeds.
+// more, not even as seeds. A banned node ([Membership.SetBanned]) counts as having left even if it is alive.
 //
 // A node can also be given a DNS name instead of an address. It resolves the name repeatedly and dials every address, so all nodes can have
 // the same settings, and start in any order.
@@ -65,8 +65,8 @@
 // # Releases
 //
 // Two nodes whose releases have no version of the protocol in common cannot exchange anything. Such a node is refused when it joins, even
-// through a third node that could talk with both. [Membership.VersionConflicts] lists such pairs. Nodes of version 0.1.0 are also rejected,
-// regardless of their protocol version: see Config.Outdated.
+// through a third node that could talk with both. [Membership.VersionConflicts] lists such pairs. Nodes of 0.8.0 and earlier are also
+// rejected, regardless of their protocol version: see Config.Outdated.
 //
 // # Limits
 //
@@ -83,7 +83,7 @@
 //   - member.go, tags.go, versions.go: one member, its tags, and nodes with incompatible versions
 //   - clones.go: several living boots of one node
 //   - join.go, redial.go, dnsseeds.go, peerbook.go: joining a cluster, and finding it again
-//   - forget.go: nodes that are not dialled any more
+//   - forget.go, bans.go: nodes that are not dialled any more, and those that are kept out
 //   - detector.go, overload.go, profile.go: which nodes are dead, and how soon that is known
 //   - refutations.go: ending the suspicions whose refutations this node has missed
 //   - pulse.go, silence.go: which nodes have stopped answering, before Serf declares them dead

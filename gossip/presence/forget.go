@@ -1,7 +1,9 @@
 package presence
 
 import (
+	"context"
 	"maps"
+	"net/netip"
 	"slices"
 
 	"github.com/exitae337/orchestergo/gossip/members"
@@ -55,5 +57,16 @@ func (m *Membership) Remove(id string) {
 				m.log.WithError(err).WithField("node", m.NameOf(id)).Debug("failed to tell all nodes to stop connecting to a removed node")
 			}
 		})
+	}
+}
+
+// Recall dials the addresses of removed nodes once, and joins those that answer.
+func (m *Membership) Recall(ctx context.Context, addrs []string) {
+	known := map[netip.AddrPort]bool{}
+	for _, mem := range alive(m.Members()) {
+		known[mem.GossipAddr()] = true
+	}
+	if joined, _ := m.joinAny(ctx, addrs, known); len(joined) > 0 { // most removed nodes are gone for good
+		m.refresh()
 	}
 }

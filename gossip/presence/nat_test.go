@@ -15,7 +15,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/gossip/transport/p2p/p2ptest"
-	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
 // memberWithRoutes configures a node on loopback that can use relays. A hidden one announces ports that refuse connections, as another
@@ -50,12 +49,6 @@ func TestMembersBehindNAT(t *testing.T) {
 	testkit.Must(t, a.SetTags(map[string]string{"k": "v"}))
 	testkit.Await(t, "gossip from a reaches b", func() bool { return members.Newest(b.Members())[a.cfg.ID].Tags["k"] == "v" })
 
-	testkit.Await(t, "the server keeps older releases out", func() bool { return server.Self().Versions.Min == 2 })
-	old := startMemberOf(t, memberConfig("old"), 1, 1)
-	if err := old.Join(t.Context(), []string{server.gossipAddr()}); !errors.Is(err, presence.ErrVersions) {
-		t.Errorf("a node of version 1 joins: got %v, want %v", err, presence.ErrVersions)
-	}
-
 	for _, n := range []*memberNode{a, b} {
 		n.stop(t)
 		testkit.Must(t, n.cfg.Host.Close())
@@ -66,7 +59,6 @@ func TestMembersBehindNAT(t *testing.T) {
 		}
 		return server.alive() == 1
 	})
-	testkit.Await(t, "older releases may join again", func() bool { return server.Self().Versions == wire.SupportedVersions() })
 }
 
 func TestCheckBehindNAT(t *testing.T) {
@@ -79,14 +71,6 @@ func TestCheckBehindNAT(t *testing.T) {
 	}
 	if _, err := home.CheckBehindNAT(presence.ErrUnreachable); !errors.Is(err, presence.ErrUnreachable) {
 		t.Errorf("if this node does not reach the member: got %v, want that error", err)
-	}
-
-	cfg := memberConfig("old")
-	cfg.Tags = map[string]string{members.TagName: "vps9"}
-	old, late := startMemberOf(t, cfg, 1, 1), startMember(t, memberWithRoutes(t, true))
-	late.join(t, old)
-	if _, err := late.CheckBehindNAT(failed); !errors.Is(err, presence.ErrUnreachable) || !strings.Contains(err.Error(), "upgrade vps9") {
-		t.Errorf("with a member of version 1: got %v, want an error that names it", err)
 	}
 }
 

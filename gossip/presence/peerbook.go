@@ -55,8 +55,7 @@ type peerBook struct {
 	removed []netip.AddrPort
 }
 
-// bookFile is the book on disk. Earlier releases omit the fields that they do not know when they
-// write the file.
+// bookFile is the book on disk. A file that an earlier release has written may lack fields.
 type bookFile struct {
 	Version int                 `json:"version"`
 	Peers   map[string]bookPeer `json:"peers"`

@@ -37,7 +37,7 @@ func (m *Membership) redialLoop(ctx context.Context) {
 		}
 		m.bookMu.Unlock()
 		missing := m.addressesToDial(living, known)
-		if m.isLeaving() {
+		if m.isLeaving() || m.IsBanned(m.cfg.ID) {
 			missing = nil
 		}
 		plan.cap = m.redialCap(missing)

@@ -55,7 +55,7 @@ type silenceRequest struct {
 	ID      string `json:"id"`
 	Boot    string `json:"boot"`
 	Knocks  int    `json:"knocks,omitempty"`  // how often to knock; 0 announces that the member is silent
-	Overdue bool   `json:"overdue,omitempty"` // in an announcement; 0.8.0 neither sends nor reads it
+	Overdue bool   `json:"overdue,omitempty"` // in an announcement
 }
 
 // A silenceResponse has neither field set if the helper cannot judge.

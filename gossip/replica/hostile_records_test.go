@@ -69,7 +69,7 @@ func TestAMillionTinyRecords(t *testing.T) {
 	const frames, each = 100, 10_000
 	for f := range frames {
 		var b strings.Builder
-		fmt.Fprintf(&b, `{"min":1,"max":1,"boot":"%s","records":[`, a.boot)
+		fmt.Fprintf(&b, `{"min":1,"max":9,"boot":"%s","records":[`, a.boot)
 		for i := range each {
 			if i > 0 {
 				b.WriteByte(',')

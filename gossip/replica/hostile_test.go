@@ -197,7 +197,7 @@ func TestEndlessStreams(t *testing.T) {
 func TestNonsenseInASync(t *testing.T) {
 	a := newAttack(t, nil)
 	base := used()
-	hello := gossip.SyncMessage{Hello: &gossip.Hello{Min: 1, Max: 1, Boot: "evil", Digest: "?", Heard: map[string]int64{}}, Last: true}
+	hello := gossip.SyncMessage{Hello: &gossip.Hello{Min: 1, Max: 9, Boot: "evil", Digest: "?", Heard: map[string]int64{}}, Last: true}
 	for i := range 5000 {
 		hello.Hello.Heard[fmt.Sprint("nobody", i)] = 1 << 62
 	}

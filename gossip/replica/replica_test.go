@@ -308,7 +308,7 @@ func TestOnChangeInOrder(t *testing.T) {
 
 func FuzzPushFrame(f *testing.F) {
 	f.Add(replica.EncodePush("b", true, jobRecord("web", 7, 1, "a")))
-	f.Add([]byte(`{"min":1,"max":1,"boot":"b","records":[{}],"later":[1]}`))
+	f.Add([]byte(`{"min":1,"max":9,"boot":"b","records":[{}],"later":[1]}`))
 	f.Add([]byte(`{"min":3,"max":1,"boot":"b"}`))
 	f.Add([]byte(``))
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -175,6 +175,9 @@ func (c *syncRun) run(ctx context.Context, session *gossip.Session) error {
 				}
 			}
 			out, err = c.step(session, m)
+			if c.r.cfg.Banned(c.peer) { // after the step, which may have read records that arrived with the ban
+				return errNotMember
+			}
 			return err
 		})
 		if err != nil {

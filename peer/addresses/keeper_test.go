@@ -1,7 +1,6 @@
 package addresses_test
 
 import (
-	"context"
 	"fmt"
 	"net/netip"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/peer"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
@@ -198,27 +196,23 @@ func TestAddSaysWhyNot(t *testing.T) {
 }
 
 func TestNodesThatCannot(t *testing.T) {
-	atHome(t, 5, func(h home) {
+	atHome(t, 4, func(h home) {
 		h.Nodes[0].Configure = func(c *peer.Config) { c.NoDomains = true }
 		h.Nodes[1].Configure = func(c *peer.Config) { c.PublishOn = netip.MustParseAddr("127.0.0.1") }
 		h.Nodes[2].Configure = func(c *peer.Config) { c.LAN = nil }
-		h.Nodes[3].Configure = h.Nodes[2].Configure
-		h.Restart(h.Nodes[:4]...)
+		h.Restart(h.Nodes[:3]...)
 		h.Pass(time.Minute)
-		rpc.AddressRoles.Handle(h.Nodes[3].Agent.State().RPC, func(context.Context, rpc.Empty) (rpc.AddressRolesResponse, error) {
-			return rpc.AddressRolesResponse{}, api.Errorf(api.BadRequest, "node n3 does not know the question")
-		})
 		h.Did(h.add(ip.String()))
 		const others = "n0 cannot runs with --no-domains; n1 cannot runs with --publish-on; " +
-			"n2 cannot is a lab node, which does not change the host's interfaces; n3 cannot runs an older version of orch"
-		h.wantList("n4 holds; " + others)
+			"n2 cannot is a lab node, which does not change the host's interfaces"
+		h.wantList("n3 holds; " + others)
 
 		h.isCalm()
-		h.Crash(h.Nodes[4])
+		h.Crash(h.Nodes[3])
 		h.awaitAlert(time.Minute, api.AlertAddressUnheld, "orch address ls")
 		h.Refused(api.Invalid, "no node can hold")(h.add(ip.String()))
-		h.wantList(others + "; n4 unknown is unreachable")
-		h.Nodes[4].Start()
+		h.wantList(others + "; n3 unknown is unreachable")
+		h.Nodes[3].Start()
 		h.Within(time.Minute, "no alert", peertest.Is(h.alerts, ""))
 	})
 }

@@ -39,8 +39,8 @@ func TestRestoredJobWaitsAtItsCanaries(t *testing.T) {
 		x.Apply(r, now)
 	}
 	j := x.Job("shop-web")
-	if j.HashFor(0) == j.HashFor(1) || j.Format != api.FormatFive {
-		t.Errorf("got the templates %s and %s in format %d, want two in format 5", j.HashFor(0), j.HashFor(1), j.Format)
+	if j.HashFor(0) == j.HashFor(1) {
+		t.Errorf("got the templates %s and %s, want two", j.HashFor(0), j.HashFor(1))
 	}
 	specs := map[string]*api.Job{"canary": &j.VersionForSlot(0).Spec, "stable": &j.VersionForSlot(1).Spec, "released": &x.ReleasedJobs[release].Spec}
 	for want, spec := range specs {

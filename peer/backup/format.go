@@ -26,7 +26,7 @@ type Backup struct {
 	// Tokens has the join token of the cluster, and then those of a rotation that is under way. Each secret is sealed with one of them.
 	Tokens  []string        `json:"tokens"`
 	Records []gossip.Record `json:"records"` // the whole table
-	// Floor is [gossip.Meta.Floor] of the table: no removal after that time is forgotten. Version 0.4.0 leaves it out.
+	// Floor is [gossip.Meta.Floor] of the table: no removal after that time is forgotten. Backups that 0.4.0 wrote lack it.
 	Floor *int64 `json:"floor,omitempty"`
 }
 

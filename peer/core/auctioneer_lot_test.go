@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -447,57 +446,40 @@ func TestWhoIsOutrankedWaits(t *testing.T) {
 	}
 }
 
-// A node of the second release is not asked for bids for a job that it would run wrongly, and does
-// not coordinate it. Users are told to upgrade that node.
+// A node that cannot read a job is not asked for bids, and does not coordinate it. Users are told to upgrade that node.
 func TestOnlyNodesThatReadAJobServeIt(t *testing.T) {
-	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	old := ""
-	for i := 0; old == ""; i++ { // find an id that ranks above node a
-		id := api.NodeID(fmt.Sprintf("b%d", i))
-		alive := func(id api.NodeID) *world.Node { return &world.Node{ID: id, Alive: true, State: world.StateReady} }
-		if world.Ranks("web", api.FormatOne, map[api.NodeID]*world.Node{"a": alive("a"), id: alive(id)})[0] == id {
-			old = string(id)
+	const later = record.Format + 1
+	for reads, wantServes := range map[int]bool{record.Format: false, later: true} {
+		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+		tags := map[string]string{"s": world.StateReady, "d": "fake", "v": "0.9.0",
+			"c": "8000/8192", "f": "8000/8192", "synced": "yes", "r": fmt.Sprint(reads)}
+		others := []members.Member{{ID: "a", Boot: "b1", Status: members.Alive}, {ID: "b", Boot: "b2", Status: members.Alive, Tags: tags}}
+		c, table, _ := nodetest.NewCore(t, now, &others)
+		spec := api.NewJob()
+		spec.Name, spec.Driver = "web", "fake"
+		next := nodetest.Put(t, c, table, change.Replace(spec, api.WriteOptions{}), now)
+
+		now = now.Add(time.Minute) // by now no node counts as new
+		nodetest.Tick(c, now)
+		job := c.Table.Job("web")
+		job.Format = later
+		if got := slices.Contains(c.World(now).Ranks(job), "b"); got != wantServes {
+			t.Errorf("a node that reads format %d may coordinate: got %t, want %t", reads, got, wantServes)
 		}
-	}
-	for _, tt := range []struct {
-		name  string
-		reads string
-		asked bool
-	}{{"of the second release", "2", false}, {"of this release", "3", true}} {
-		t.Run(tt.name, func(t *testing.T) {
-			tags := map[string]string{"s": world.StateReady, "d": "fake", "v": "0.1.0",
-				"c": "8000/8192", "f": "8000/8192", "a": "host-mounts", "synced": "yes", "r": tt.reads}
-			others := []members.Member{{ID: "a", Boot: "b1", Status: members.Alive},
-				{ID: old, Boot: "b2", Status: members.Alive, Tags: tags}}
-			c, table, _ := nodetest.NewCore(t, now, &others)
-			spec := api.NewJob()
-			spec.Name, spec.Driver, spec.Restart.Policy = "web", "fake", "no"
-			next := nodetest.Put(t, c, table, change.Replace(spec, api.WriteOptions{}), now)
-			now := now.Add(time.Minute) // by now no node counts as new
-			var acts []string
-			for range 3 {
-				now = now.Add(time.Second)
-				for _, a := range nodetest.Tick(c, now) {
-					acts = append(acts, a.String())
-				}
+
+		lot, ok := c.Auctioneer.BeginAuction(action.Auction{Job: "web", Incarnation: int64(next.Stamp.Major), Slots: []int{0}}, now)
+		if !ok {
+			t.Fatal("node a does not begin an auction")
+		}
+		why := ""
+		for _, n := range lot.NotAsked {
+			if n.Node == "b" {
+				why = n.Reason
 			}
-			if got := strings.Contains(strings.Join(acts, "\n"), "place web[0]"); got == tt.asked {
-				t.Errorf("node a places the slot: %v, want %v (its actions are %q)", got, !tt.asked, acts)
-			}
-			lot, ok := c.Auctioneer.BeginAuction(action.Auction{Job: "web", Incarnation: int64(next.Stamp.Major), Slots: []int{0}}, now)
-			if !ok {
-				t.Fatal("node a does not begin an auction")
-			}
-			why := ""
-			for _, n := range lot.NotAsked {
-				if n.Node == api.NodeID(old) {
-					why = n.Reason
-				}
-			}
-			if want := "runs orch 0.1.0, which does not support this job's options: upgrade the node"; (why == want) == tt.asked {
-				t.Errorf("the other node is not asked, because it %q; want it asked: %v", why, tt.asked)
-			}
-		})
+		}
+		if refusal := "runs orch 0.9.0, which does not support this job's options: upgrade the node"; (why == refusal) == wantServes {
+			t.Errorf("a node that reads format %d is left out because it %q, want it asked: %t", reads, why, wantServes)
+		}
 	}
 }
 

@@ -103,8 +103,8 @@ func TestJobOfTheFirstReleaseIsTakenOver(t *testing.T) {
 		t.Fatalf("take the job over: %v, %v", r, err)
 	}
 	c.Table.Apply(now, table.Load(now, *r).Changed, nil)
-	if got := nodetest.FormatOf(t, *r); got != api.FormatTwo || int64(r.Stamp.Major) != int64(life) {
-		t.Errorf("the job has format %d and life %d, want 2 and %d", got, r.Stamp.Major, life)
+	if got := nodetest.FormatOf(t, *r); got != api.FormatSix || int64(r.Stamp.Major) != int64(life) {
+		t.Errorf("the job has format %d and life %d, want 6 and %d", got, r.Stamp.Major, life)
 	}
 	for _, a := range nodetest.Tick(c, now.Add(time.Hour)) {
 		if auction, ok := a.(action.Auction); ok && auction.Job == "import" {

@@ -140,6 +140,9 @@ func (bd *Bidder) decideOffer(
 	return bidding.DecideAward(offer.award, offer.slot, *view, state)
 }
 
+// maxRecountedSlots is the size of the largest award in which each replaced task causes a recount of all tasks of its job.
+const maxRecountedSlots = 16
+
 // commitOffer assigns an accepted slot to this node, preempting tasks if necessary. It returns the slot's new record.
 func (bd *Bidder) commitOffer(
 	w *world.World, offer *slotOffer, view *bidding.SlotView, verdict bidding.Verdict,
@@ -153,10 +156,11 @@ func (bd *Bidder) commitOffer(
 	bd.preempt(verdict.Victims, offer.job, offer.key, w.Now)
 	bd.table.applyRecord(accepted, w.Now)
 
-	// If the slot is new to this node, the ledger can be updated without a full recount.
+	// If the slot is new to this node, the ledger can be updated without a full recount. For other slots that update can
+	// count too much until the next recount, so only a large award uses it.
 	hadContainer := view.LabelEpoch != 0
 	hadAssignment := view.HasRecord && view.Owner == bd.cfg.ID
-	if !hadContainer && !hadAssignment {
+	if !hadContainer && !hadAssignment || len(offer.award.Slots) > maxRecountedSlots {
 		bd.ledger.noteAccepted(offer.job, offer.key)
 	}
 	return accepted, nil

@@ -1,7 +1,6 @@
 package core_test
 
 import (
-	"bytes"
 	"slices"
 	"testing"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -85,28 +83,18 @@ func (s timed) wantNext(what string, after time.Duration) {
 	}
 }
 
-// hasLast reports whether the record of the job has the field that earlier releases do not know.
-func (s timed) hasLast() bool {
-	r, _ := s.Replica.Get(record.JobKey(s.spec.Name))
-	return bytes.Contains(r.Value, []byte(`"last"`))
-}
-
-// The run that a wrong clock makes has the record that the third release writes, so this also is the upgrade from that.
 func TestRunsGoOnAfterAClockWasAhead(t *testing.T) {
 	for _, ahead := range []time.Duration{10 * time.Hour, nodetest.Year, 50 * nodetest.Year} {
 		s := newTimed(t, "*/10 * * * *", 0, 0)
 		s.want("by a right clock", 10*time.Minute, "00:10")
 		s.want("by the wrong clock", ahead, s.Now.Add(ahead).Format("15:04"))
-		if s.hasLast() {
-			t.Error("a run whose life is its time has the field last")
-		}
 		s.want("when the clock is set right", time.Minute-ahead)
 		s.wantNext("then", 9*time.Minute)
 		s.want("at the next time", 9*time.Minute, "00:20")
 		s.want("in between", 5*time.Minute)
 		s.want("at the time after that", 5*time.Minute, "00:30")
 		s.want("when the time of the wrong run has passed", ahead, s.Now.Add(ahead).Format("15:04"))
-		if j := s.Table.Job(s.spec.Name); s.hasLast() || j.Incarnation() != s.Now.UnixMilli() {
+		if j := s.Table.Job(s.spec.Name); j.Incarnation() != s.Now.UnixMilli() {
 			t.Errorf("the job has the life %d and the timer %+v, want its time as its life again", j.Incarnation(), j.Timer)
 		}
 	}
@@ -128,9 +116,6 @@ func TestClockThatWasBehindRepeatsNoRun(t *testing.T) {
 		s.want("by the wrong clock", -behind)
 		s.want("when the clock is set right", behind)
 		s.wantNext("then", 17*time.Hour)
-		if s.hasLast() {
-			t.Error("the job keeps the field last")
-		}
 		s.want("on the next day", 17*time.Hour, "03:00")
 	}
 }

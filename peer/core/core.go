@@ -44,6 +44,7 @@ type Config struct {
 	ID        api.NodeID
 	Boot      string // the ID of this boot, which is one run of the agent
 	ClusterID string // the ID of the cluster
+	SecretID  string // the ID of its current secret
 	Lock      string // the path of the file that the agent of this node locks while it runs
 	Name      string
 	OS, Arch  string

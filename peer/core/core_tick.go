@@ -17,7 +17,7 @@ import (
 // Tick runs one pass of the node's control loop. It returns a snapshot of the node's view, and the actions that the
 // caller must execute. Any records that it writes are queued in the outbox. Both results are nil until the node is ready.
 func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
-	if !c.Phase.isOperating() {
+	if !c.Phase.isOperating() || c.isBanned() {
 		return nil, nil
 	}
 
@@ -38,6 +38,7 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	c.Machine.tests.notePeers(w)
 
 	// Maintain the table.
+	c.Membership.followRemovals(now)
 	c.Volumes.RestoreRemoved(w)
 	c.housekeeper.expirePins(w)
 	c.housekeeper.maintainProjects(w)
@@ -103,6 +104,10 @@ func (c *Core) BeforeTick(now time.Time) (begin bool) {
 	}
 	c.Freshness.noteSyncs(now)
 
+	if why := c.Membership.whyBanned(); why != nil {
+		c.Phase.notReady = why
+		return false
+	}
 	if c.Phase.isOperating() {
 		return false // the node is already ready
 	}

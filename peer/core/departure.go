@@ -40,12 +40,12 @@ type Departure struct {
 // Leave makes the node give up its tasks in order to leave the cluster. With force it does not wait until they run
 // elsewhere. Once [Departure.ReadyToDepart] is true, the caller stops ticking, and executes the flow of [Departure.Depart].
 func (d *Departure) Leave(force bool) error {
-	if err := d.phase.CheckReady(); err != nil {
+	if err := d.phase.CheckReady(); err != nil && !d.isBanned() {
 		return err
 	}
 
 	d.phase.leaving = true
-	d.forced = d.forced || force
+	d.forced = d.forced || force || d.isBanned() // a banned node cannot hand anything over
 	return nil
 }
 

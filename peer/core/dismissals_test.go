@@ -12,7 +12,7 @@ import (
 )
 
 func TestDismissalGoesWithItsRelay(t *testing.T) {
-	c := nodetest.NewPrimary(t, 0, "3", nil)
+	c := nodetest.NewPrimary(t, 0, nil)
 	key := record.DismissalKey{Kind: api.AlertOnlyRelay, Name: string(nodetest.ID("n2"))}
 	dismissal, err := c.Editor().Dismiss(key, 7, c.Now)
 	testkit.Must(t, err)

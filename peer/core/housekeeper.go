@@ -93,8 +93,8 @@ func (h *housekeeper) expiryUpdates(w *world.World) []*record.Pin {
 // maintenanceInterval is the interval between maintenance passes over project releases.
 const maintenanceInterval = 2 * time.Second
 
-// maintainProjects periodically runs [deploys.Edit.Maintain] on every project's releases, and writes the resulting
-// records. Every node does this, because the highest-ranked node may run release 0.4.0, which does not.
+// maintainProjects periodically runs [deploys.Edit.Maintain] on every project's releases, and writes the resulting records. Every node does
+// this, so that it depends on no single node.
 func (h *housekeeper) maintainProjects(w *world.World) {
 	if len(h.index.ProjectReleases) == 0 {
 		return
@@ -185,7 +185,7 @@ func (h *housekeeper) forgetDismissals(w *world.World) {
 	}
 	slices.SortFunc(obsolete, func(a, b *record.Dismissal) int { return cmp.Compare(a.Key.TableKey(), b.Key.TableKey()) })
 
-	// Every node writes the tombstones, because the highest-ranked node may run an earlier release that does not.
+	// Every node writes the tombstones, so that the cleanup depends on no single node.
 	for _, dismissal := range obsolete {
 		tombstone := &record.Dismissal{Key: dismissal.Key, Stamp: h.writer.RemovalStamp(dismissal.Stamp), Removed: true}
 		h.table.put(tombstone.Record, w.Now)

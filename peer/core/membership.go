@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -20,7 +21,8 @@ type Membership struct {
 	cloneCheck  *CloneCheck
 	engineCheck *EngineCheck
 
-	joined bool // other nodes are known to reach this one
+	joined    bool // other nodes are known to reach this one
+	wasBanned bool // this node has not synced since it was banned
 }
 
 // Amendment applies a user's change, such as a drain, to a copy of this node's member record. The change persists across
@@ -129,6 +131,8 @@ func (ms *Membership) buildMemberRecord(now time.Time) (gossip.Record, bool) {
 		SELinux: ms.cfg.SELinux,
 		Engine:  ms.machine.engine,
 		GPUs:    ms.cfg.GPUs,
+
+		Protocol: wire.MaxVersion,
 	}
 
 	old := ms.index.Members[ms.cfg.ID]
@@ -179,11 +183,15 @@ func (ms *Membership) RemovalRecord(id api.NodeID, now time.Time) (*gossip.Recor
 		return nil, nil
 	}
 
+	encoded, err := ms.tombstoneOf(member).Record(now)
+	return &encoded, err
+}
+
+func (ms *Membership) tombstoneOf(member *record.Member) *record.Member {
 	tombstone := *member
 	tombstone.Removed = true
 	tombstone.Stamp = ms.writer.RemovalStamp(member.Stamp)
-	encoded, err := tombstone.Record(now)
-	return &encoded, err
+	return &tombstone
 }
 
 // memberFromGossip builds a minimal member record for a node that is known from gossip. It returns nil for an unknown node.

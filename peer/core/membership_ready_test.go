@@ -9,14 +9,14 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
+	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// besideOld is what surrounds a node that has compared tables with others, and sees a live node of the first
-// release.
+// besideOld is what surrounds a node that has compared tables with others, and sees a live node of 0.8.0.
 type besideOld struct{ nodetest.Cluster }
 
 func (besideOld) EverSynced() bool { return true }
@@ -26,16 +26,17 @@ func (besideOld) Apart() []members.VersionConflict {
 		With: members.Member{ID: "a"}}}
 }
 
-// TestMemberOfTheFirstRelease starts a node while one of the first release is alive.
-func TestMemberOfTheFirstRelease(t *testing.T) {
+// TestOutdatedMember starts a node while one of 0.8.0 is alive.
+func TestOutdatedMember(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	rec := func(id, value string) gossip.Record {
 		return gossip.Record{Key: "m/" + id, Value: []byte(value), Stamp: gossip.Stamp{Major: 1, Minor: 1, Writer: id + ".b1"}}
 	}
 	removed := rec(nodetest.Somebody, "")
 	removed.Removed = true
-	acts := func(reads string) []members.Member {
-		return []members.Member{{ID: "b", Boot: "b2", Status: members.Alive, Tags: map[string]string{"s": world.StateReady, "r": reads}}}
+	acts := func(protocol int) []members.Member {
+		tags := map[string]string{"s": world.StateReady}
+		return []members.Member{{ID: "b", Boot: "b2", Status: members.Alive, Versions: wire.Versions{Min: 3, Max: protocol}, Tags: tags}}
 	}
 	for _, tt := range []struct {
 		name   string
@@ -44,8 +45,8 @@ func TestMemberOfTheFirstRelease(t *testing.T) {
 		ready  bool
 	}{
 		{"it is a member", []gossip.Record{rec(nodetest.Somebody, `{"name":"n2"}`)}, nil, false},
-		{"it is a member, beside one of the second release", []gossip.Record{rec(nodetest.Somebody, `{"name":"n2"}`)}, acts("2"), false},
-		{"it came to a cluster of this release", []gossip.Record{rec(nodetest.Somebody, `{"name":"n2"}`)}, acts("3"), true},
+		{"it is a member, beside one of 0.9.0", []gossip.Record{rec(nodetest.Somebody, `{"name":"n2"}`)}, acts(3), false},
+		{"it came to a cluster of this release", []gossip.Record{rec(nodetest.Somebody, `{"name":"n2"}`)}, acts(4), true},
 		{"it is not a member", []gossip.Record{rec("12D3KooWGXg32yrRxeESAyTxra3m9UgfqwbCn8ue9r2tieto12wW", `{"name":"n3"}`)}, nil, true},
 		{"it was removed", []gossip.Record{removed}, nil, true},
 		{"this node joins its cluster", nil, nil, false},
@@ -60,8 +61,27 @@ func TestMemberOfTheFirstRelease(t *testing.T) {
 			t.Errorf("%s: ready is %v, want %v (%s)", tt.name, ready, tt.ready, c.World(now).NotReady.String())
 		}
 		if want := "node n2 at"; !tt.ready && (!strings.Contains(c.World(now).NotReady.String(), want) ||
-			!strings.Contains(c.World(now).NotReady.String(), "upgrade it to 0.2.0 (3bdc99b) first")) {
+			!strings.Contains(c.World(now).NotReady.String(), "upgrade it to 0.9.0 first")) {
 			t.Errorf("%s: it says %q, want that n2 has to be upgraded", tt.name, c.World(now).NotReady.String())
+		}
+	}
+}
+
+func TestIsTooOld(t *testing.T) {
+	for _, tt := range []struct {
+		release, featureLevel string
+		protocol              int
+		want                  bool
+	}{
+		{"0.1.0", "", 1, true},
+		{"0.8.0", "3", 3, true},
+		{"0.9.0", "4", 3, false},
+		{"this one", "4", 4, false},
+		{"the next one, which has no feature level", "", 5, false},
+	} {
+		member := members.Member{Versions: wire.Versions{Max: tt.protocol}, Tags: map[string]string{world.TagFeatureLevel: tt.featureLevel}}
+		if got := world.IsTooOld(member); got != tt.want {
+			t.Errorf("%s: got %t, want %t", tt.release, got, tt.want)
 		}
 	}
 }

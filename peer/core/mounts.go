@@ -16,9 +16,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 )
 
-// After a boot, a disk may be mounted late or not at all. Its mount point is then an empty directory, and a task would
-// start there without its data. A node therefore remembers the disks on which it has seen data, and starts no task on
-// them until they are mounted. It also remembers the disks of each slot, which is all that earlier releases know.
+// After a boot, a disk may be mounted late or not at all. Its mount point is then an empty directory, and a task would start there without
+// its data. A node therefore remembers the disks on which it has seen data, and starts no task on them until they are mounted. It also
+// remembers the disks of each slot, which is all that the files of earlier releases have.
 
 // Mounts tracks which file systems hold the data of this node's tasks, and which tasks must wait for a disk.
 type Mounts struct {
@@ -128,7 +128,7 @@ func (m *Mounts) isDiskOverridden(key record.SlotKey) bool {
 		return true
 	}
 
-	// Earlier releases only raise the pin's stamp.
+	// A pin that an earlier release has stored shows the override only by its raised stamp.
 	previous, known := m.byPin[key.PinKey().TableKey()]
 	return known && pin.Overrides("", attempt) && attempt.AwaitsDisk() && pin.Stamp.Major > previous.PinMajor
 }

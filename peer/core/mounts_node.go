@@ -16,7 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 )
 
-// NodeEntry is the key of the node's own entry in [Mounts.Mounted]. Earlier releases ignore it.
+// NodeEntry is the key of the node's own entry in [Mounts.Mounted].
 const NodeEntry = "node"
 
 // maxRemembered limits the pairs of services, and the projects of one volume. The oldest are forgotten.

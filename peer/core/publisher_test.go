@@ -2,7 +2,6 @@ package core_test
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -68,13 +67,6 @@ func TestNodeThatFillsUpGossipsNothing(t *testing.T) {
 	runTask(t, f, "big", 4*api.Core, 0)
 	if got := gossipsAfter(f); got != -1 {
 		t.Errorf("it gossips after %d s what the table shows", got)
-	}
-
-	f.Nodes[2].Tags = maps.Clone(f.Nodes[2].Tags)
-	f.Nodes[2].Tags[world.TagReadsFormat] = "3"
-	look(f)
-	if got := f.Publisher.TagsToGossip(f.Now)[world.TagTasks]; got != "1" {
-		t.Errorf("beside a node of release 0.3.0 it gossips %q tasks, want 1", got)
 	}
 }
 

@@ -54,7 +54,7 @@ func askedForReader(c *nodetest.Primary) (asked []string, not string) {
 }
 
 func TestReaderWaitsForACopy(t *testing.T) {
-	c := nodetest.NewPrimary(t, 0, "3", nil)
+	c := nodetest.NewPrimary(t, 0, nil)
 	for volume, want := range map[string]string{"data": "no node has a copy of volume data; to create a copy, run: orch update db --copies 1",
 		"none": "volume none does not exist, so it has no copy; to list volumes, run: orch volume ls"} {
 		addReader(c, volume)
@@ -67,7 +67,7 @@ func TestReaderWaitsForACopy(t *testing.T) {
 		t.Errorf("nodes are asked although there is no copy: %v", asked)
 	}
 
-	c = nodetest.NewPrimary(t, 2, "3", nil)
+	c = nodetest.NewPrimary(t, 2, nil)
 	addReader(c, "data")
 	if got, want := whyReaderWaits(c), "no node has a copy of volume data yet (requested by db)"; got != want {
 		t.Errorf("it waits, since %q, want %q", got, want)
@@ -90,7 +90,7 @@ func TestReaderWaitsForACopy(t *testing.T) {
 
 // TestReadersEnd has a node take over with copies that its tasks read.
 func TestReadersEnd(t *testing.T) {
-	c := nodetest.NewPrimary(t, 0, "3", nil)
+	c := nodetest.NewPrimary(t, 0, nil)
 	own, _ := c.Replica.Get("v/data/engineofn1")
 	own.Value, own.Stamp.Minor, own.Stamp.Writer = []byte(`{"node":"`+string(nodetest.ID("n1"))+
 		`","name":"n1","chosen":-1,"unused":true,"made":7,"copy":true}`), 99, "other"

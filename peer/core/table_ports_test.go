@@ -40,9 +40,6 @@ func TestUpdateHasToServeItsDomains(t *testing.T) {
 		"the new port is named":        {"x.lan", "x.lan:3000", "3000", 0, 3000},
 	} {
 		c := nodetest.NewWatched(t, 0)
-		for _, m := range c.Others {
-			m.Tags["r"] = "4"
-		}
 		c.Pass(time.Second)
 		s := &nodetest.ServiceNode{Node: c.Node}
 		j := s.AddJob("site", "", func(j *api.Job) { j.Domains, j.Update.Monitor = parse(tt.before), new(api.Duration) })
@@ -72,9 +69,6 @@ func TestUpdateHasToServeItsDomains(t *testing.T) {
 // The old task is released before the new one is placed. That opens only a port for metrics, and is then replaced in turn.
 func TestDomainKeepsItsPortThroughAStop(t *testing.T) {
 	c := nodetest.NewWatched(t, 0)
-	for _, m := range c.Others {
-		m.Tags["r"] = "4"
-	}
 	c.Pass(time.Second)
 	s := &nodetest.ServiceNode{Node: c.Node}
 	domain, err := api.ParseDomain("x.lan")

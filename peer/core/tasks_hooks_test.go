@@ -22,19 +22,9 @@ func addPreStop(n *nodetest.Primary) change.Change {
 	return change.Replace(spec, api.WriteOptions{})
 }
 
-func TestHooksNeedNodesThatKnowThem(t *testing.T) {
-	n := nodetest.NewPrimary(t, 1, "4", nil)
-	if _, err := n.Editor().Next(addPreStop(n), n.Now); api.CodeOf(err) != api.NewerRelease {
-		t.Errorf("got %v, want %s", err, api.NewerRelease)
-	}
-}
-
 func TestNoHookOutlastsTheLease(t *testing.T) {
 	for bug, wantOutlasts := range map[planted.Bug]bool{planted.None: false, planted.HooksOutlastLease: true} {
-		n := nodetest.NewPrimary(t, 1, "5", nil)
-		for _, m := range n.Others {
-			m.Tags["r"] = "5"
-		}
+		n := nodetest.NewPrimary(t, 1, nil)
 		n.Pass(time.Second)
 		nodetest.Put(t, n.Core, n.Replica, addPreStop(n), n.Now)
 		n.Plant(core.Faults{Bug: bug})

@@ -18,7 +18,7 @@ import (
 
 // A task wrote to a directory on n2. That became a volume, and has moved to n1. Then the job mounts the directory again.
 func TestHomeFollowsADirectoryThatHasMoved(t *testing.T) {
-	c := nodetest.NewPrimary(t, 0, "3", func(j *api.Job) {
+	c := nodetest.NewPrimary(t, 0, func(j *api.Job) {
 		j.Volumes[0] = api.NamedVolume("data", "/srv/data")
 		j.Volumes[0].Target = "/data"
 	})

@@ -15,10 +15,10 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// During a partition, each side replaces the other side's tasks. The replacements have higher epochs, so their records
-// win when the partition heals, but the task that ran all along should stay. The original node therefore reclaims the
-// slot: it records a new attempt that reuses its existing container. Other nodes, including older releases, see an
-// ordinary attempt and stop the replacement. The node decides this alone, without waiting for any other node.
+// During a partition, each side replaces the other side's tasks. The replacements have higher epochs, so their records win when the
+// partition heals, but the task that ran all along should stay. The original node therefore reclaims the slot: it records a new attempt
+// that reuses its existing container. Other nodes see an ordinary attempt and stop the replacement. The node decides this alone, without
+// waiting for any other node.
 //
 // The original is the attempt whose node has owned the slot since the lower epoch (see [record.Assignment.OwnedSinceEpoch]). The
 // new record keeps that epoch, so the replacement's node does not reclaim the slot in turn.

@@ -106,7 +106,7 @@ func TestAlertOfCrashes(t *testing.T) {
 // TestReportsLeaveCopiesAlone has a node whose task has left with its volume, which then became a copy. What the node says of the
 // task later must not make that a volume that a task has used: orch would keep it for ever.
 func TestReportsLeaveCopiesAlone(t *testing.T) {
-	c := nodetest.NewPrimary(t, 0, "3", nil)
+	c := nodetest.NewPrimary(t, 0, nil)
 	key := "v/data/engineofn1"
 	r, ok := c.Replica.Get(key)
 	if !ok {

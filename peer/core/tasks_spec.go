@@ -35,7 +35,7 @@ func (t *Tasks) specToRun(job *record.Job, start action.Start) runtime.Spec {
 		Pull:      pull,
 		IsRepair:  assignment.AuctionKind.PresumesOwnerLost(),
 		Command:   spec.Command,
-		Env:       t.containerEnv(start, &spec),
+		Env:       spec.Env, // shared with the job until runContainer, since thousands of starts can wait for their turn
 		Limits:    spec.Limits,
 		Priority:  job.Spec.Priority,
 		Access:    spec.Access().For(slot),
@@ -71,10 +71,10 @@ func (t *Tasks) containerLabels(start action.Start, spec *api.Job, templateHash 
 	}
 }
 
-// containerEnv returns the job's environment, plus the variables that identify the starting task.
-func (t *Tasks) containerEnv(start action.Start, spec *api.Job) map[string]string {
+// containerEnv returns a copy of the job's environment, plus the variables that identify the starting task.
+func (t *Tasks) containerEnv(start action.Start, jobEnv map[string]string) map[string]string {
 	env := map[string]string{}
-	maps.Copy(env, spec.Env)
+	maps.Copy(env, jobEnv)
 
 	env["ORCH_JOB"] = start.Key.Job
 	env["ORCH_TASK"] = start.Key.String()

@@ -125,6 +125,7 @@ func (f *taskFlow) announceStart(hooks []api.Hook) error {
 // runContainer provisions the task and runs its container.
 func (f *taskFlow) runContainer(spec *runtime.Spec) (*runtime.Container, error) {
 	job := &f.job.Spec
+	spec.Env = f.tasks.containerEnv(f.start, spec.Env)
 	if err := f.provision(job, spec); err != nil {
 		return nil, err
 	}
@@ -308,6 +309,9 @@ func checkNetworkSharing(idx *index.Index, sidecar *record.Job) error {
 	if token == nil || networkOwner == nil {
 		return nil
 	}
+
+	// A network gives no access to the other job's shares, and tokens from before that permission have written sidecars without it.
+	token.Allow = append(token.Allow, api.AllowNetworkVolumes)
 
 	for _, incarnation := range idx.IncarnationsOf(networkOwner) {
 		for _, version := range incarnation.Versions {

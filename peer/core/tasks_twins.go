@@ -66,8 +66,8 @@ func (f *taskFlow) checkTwins(spec *api.Job, attempt *record.Assignment, found *
 	return nil
 }
 
-// twinRefusal refuses a task that would only wait, while its twin needs a node or an update. The task could take the
-// capacity or the port that the twin needs, and a coordinator of 0.8.0 starts no update while a task is starting.
+// twinRefusal refuses a task that would only wait, while its twin needs a node or an update. The task could take the capacity or the port
+// that the twin needs.
 func (bd *Bidder) twinRefusal(w *world.World, job *record.Job, key record.SlotKey) *api.Refusal {
 	previous := bd.index.Slot(key)
 	hasWaited := previous != nil && previous.YieldsToTwins() && previous.Writers.Overridable

@@ -42,7 +42,7 @@ func (d *Dir) CheckTable(log logrus.FieldLogger) error {
 func (d *Dir) checkTable(log logrus.FieldLogger) error {
 	path, now := d.File(Table), time.Now().UTC()
 	if info, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
-		if !d.has("secret") || d.has(formerTable) || !d.has(Containers) && !d.has(Peers) {
+		if !d.has("secret") || d.has(formerTable) || !d.HasRun() {
 			return nil // there has never been one
 		}
 		return d.noteLost(now, log)
@@ -95,6 +95,9 @@ func (d *Dir) salvage(damaged string, log logrus.FieldLogger) error {
 	log.WithField("records", len(recs)).Warn("recovered the intact records of the damaged cluster state")
 	return replica.WriteStore(d.File(Table), recs, log)
 }
+
+// HasRun reports whether an agent has got far enough here to have containers or peers.
+func (d *Dir) HasRun() bool { return d.has(Containers) || d.has(Peers) }
 
 func (d *Dir) has(name string) bool {
 	_, err := os.Lstat(d.File(name))

@@ -101,6 +101,9 @@ func (s Secret) derive(purpose string, n int) []byte {
 	return key
 }
 
+// ID returns a name of this secret, which changes with a rotation and reveals nothing.
+func (s Secret) ID() string { return hex.EncodeToString(s.derive("secret id", 8)) }
+
 // GossipKey returns the key that encrypts Serf's traffic.
 func (s Secret) GossipKey() []byte { return s.derive("gossip", 32) }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 
-// settingsFile is the name of the file of [Settings]. Older releases leave it alone.
+// settingsFile is the name of the file of [Settings].
 const settingsFile = "node.json"
 
 // Settings are the name and address that a node was given, or chose, in an earlier run. It uses them again unless

@@ -164,7 +164,7 @@ func (n *Notifier) call(ctx context.Context, w *world.World, send notifications.
 	for _, id := range notifications.Route(w, send) {
 		resp, err := rpc.CallReceiver.Allow(webhook.Timeout).Call(ctx, n.state.RPC, id, req)
 		if err != nil && id != w.Self {
-			continue // it is gone, or runs an earlier release
+			continue // it is gone
 		} else if err != nil {
 			resp.Failure = err.Error()
 		}

@@ -80,7 +80,7 @@ func (n *Notifier) AddReceiver(ctx context.Context, req api.ReceiverRequest) (ap
 	}
 	u, _ := url.Parse(req.URL) // it is valid
 	format := cmp.Or(req.Format, webhook.FormatOf(u))
-	nativeURL, nativeFormat := webhook.Native(req.URL, format) // nodes of earlier releases call what is stored
+	nativeURL, nativeFormat := webhook.Native(req.URL, format)
 	var name string
 	sealedURL := func() []byte {
 		return n.state.Config.Secret.Seal(record.ReceiverSealName(name), []byte(nativeURL)).Sealed

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/sanitize"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/transport/memnet"
 	"github.com/exitae337/orchestergo/peer"
@@ -40,6 +42,8 @@ type Options struct {
 	Dir       string // an empty directory for all disks; the default is a temporary one, in memory if there is room
 	Silent    bool   // agents log nothing, unless ORCH_TEST_LOG names a level
 	OwnOracle bool   // the test judges the history of the engines itself, so that is not checked at the end
+
+	DebugLog io.Writer // if set, it gets the logs of all agents at debug level, from several goroutines
 }
 
 // EightCPUs is the capacity of each node in most tests.
@@ -130,9 +134,13 @@ func (c *Cluster) end() {
 // logger returns a logger whose output is shown if the test fails.
 func (c *Cluster) logger() *logrus.Logger {
 	log := logrus.New()
+	log.AddHook(sanitize.LogHook{})
 	log.SetOutput(c.T.Output())
 	log.SetFormatter(&logrus.TextFormatter{TimestampFormat: time.StampMilli, FullTimestamp: true, DisableColors: true})
-	if level, err := logrus.ParseLevel(os.Getenv("ORCH_TEST_LOG")); err == nil {
+	if c.options.DebugLog != nil {
+		log.SetOutput(c.options.DebugLog)
+		log.SetLevel(logrus.DebugLevel)
+	} else if level, err := logrus.ParseLevel(os.Getenv("ORCH_TEST_LOG")); err == nil {
 		log.SetLevel(level)
 	} else if c.options.Silent {
 		log.SetLevel(logrus.PanicLevel)

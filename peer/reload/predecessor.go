@@ -54,7 +54,7 @@ func Succeed(ctx context.Context, dataDir string) (*Predecessor, error) {
 func succeed(ctx context.Context, socket string, result *os.File) (*Predecessor, error) {
 	c, err := net.DialUnix("unixpacket", nil, &net.UnixAddr{Name: socket})
 	if err != nil {
-		return nil, fmt.Errorf("cannot reload the agent (is it 0.5.0 or later, with the same data directory?): restart it instead (%w)", err)
+		return nil, fmt.Errorf("cannot reload the agent (does it have the same data directory?): restart it instead (%w)", err)
 	}
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	var released message

@@ -57,7 +57,7 @@
 //
 // # Compatibility
 //
-// Nodes of release 0.3.0 exchange messages with these packages, and have written files that they read. Both use gob or JSON with the Go
+// These packages exchange messages with the previous release, and read files that any release has stored. Both use gob or JSON with the Go
 // names of struct fields. The comment of each such struct says so, and its fields keep their names and types, even where the source uses
 // another word.
 package volumes

@@ -18,7 +18,7 @@ import (
 )
 
 // This file looks at what this node's engine has under the name of a volume. Searches, alerts and
-// the bids for older nodes all use it.
+// bids all use it.
 
 // findVolume describes the named volume on this node, whoever created it. It returns nil if the
 // volume is absent, and an error if that is unknown. At most scanLimit files are scanned for the

@@ -52,6 +52,7 @@ func (m *Manager) volumeInfo(volume string) replicate.VolumeInfo {
 		}
 		if own := c.Volumes.OwnRecord(volume); own != nil {
 			info.Incarnation = int64(own.Stamp.Major)
+			info.IsOriginal = own.IsOriginal()
 			info.TasksLeftAt = own.LeftAt
 		}
 		return info

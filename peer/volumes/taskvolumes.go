@@ -32,9 +32,8 @@ const (
 	otherUserWait   = 10 * time.Second // for any other container, which may never exit
 )
 
-// taskVolumes lists the anonymous volumes on all nodes, sorted by name and node. A nonempty name limits the list to that volume. Nodes that
-// run an older release are skipped. Each node gets extraTime beyond the usual timeout. If one fails,
-// its error is returned with the volumes of the others.
+// taskVolumes lists the anonymous volumes on all nodes, sorted by name and node. A nonempty name limits the list to that volume. Each node
+// gets extraTime beyond the usual timeout. If one fails, its error is returned with the volumes of the others.
 func (m *Manager) taskVolumes(ctx context.Context, name string, extraTime time.Duration) ([]api.VolumeCopy, error) {
 	selectVolumes := func(resp rpc.VolumesResponse) []api.VolumeCopy {
 		if name == "" {

@@ -8,12 +8,14 @@ import (
 	"net"
 	"net/netip"
 	"reflect"
+	goruntime "runtime"
 	"slices"
 	"sync"
 
 	"github.com/docker/docker/api/types/network"
 
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 	"github.com/exitae337/orchestergo/runtime/gateway"
 	"github.com/exitae337/orchestergo/runtime/internal/bridgefilter"
 )
@@ -40,13 +42,46 @@ type containerRun struct {
 func (f *filter) opened(n network.Inspect, subnet netip.Prefix, g runtime.Gateway) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	mac, _ := net.ParseMAC(gatewayMAC(n.Name)) // it is well-formed
-	f.base = bridgefilter.Table{Name: n.Name, Gateway: mac, Subnets: []netip.Prefix{subnet, subnet6(n.Name)}}
+	f.base = emptyTable(n.Name, subnet)
 	f.gateway = g
-	f.obstacle = nil
-	if _, err := net.InterfaceByName(fmt.Sprintf("br-%.12s", n.ID)); err != nil {
-		f.obstacle = errors.New("the agent must run in the network namespace of the docker engine")
+	f.obstacle = findBridge(fmt.Sprintf("br-%.12s", n.ID))
+}
+
+// emptyTable returns the table of a task network without containers.
+func emptyTable(name string, subnet netip.Prefix) bridgefilter.Table {
+	mac, _ := net.ParseMAC(gatewayMAC(name)) // it is well-formed
+	return bridgefilter.Table{Name: name, Gateway: mac, Subnets: []netip.Prefix{subnet, subnet6(name)}}
+}
+
+// findBridge returns an error unless this process sees the engine's bridge with that name.
+func findBridge(name string) error {
+	if _, err := net.InterfaceByName(name); err != nil {
+		return errors.New("the agent must run in the network namespace of the docker engine")
 	}
+	return nil
+}
+
+// PredictFilter implements [runtime.FilterPredictor].
+func (d *Driver) PredictFilter(ctx context.Context) error {
+	var usual network.Inspect
+	_ = d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) (err error) { // a slow engine is no obstacle
+		usual, err = defaultNetwork(ctx, conn)
+		return err
+	})
+
+	if why := d.viewNetworks().noNetwork(goruntime.GOOS); why != "" && d.engine.Current() != nil {
+		return errors.New(why)
+	}
+
+	// The tasks' bridge may not exist yet, so look for the default bridge.
+	if name := usual.Options["com.docker.network.bridge.name"]; name != "" {
+		if err := findBridge(name); err != nil {
+			return err
+		}
+	}
+
+	anySubnet := netip.MustParsePrefix("192.0.2.0/24") // no rule of a probe takes effect
+	return emptyTable(networkName(d.cfg.Cluster, d.cfg.Node), anySubnet).Probe()
 }
 
 // notOpened notes an error of OpenNetwork.

@@ -81,7 +81,7 @@ func (d *Driver) list(ctx context.Context, node api.NodeID) ([]runtime.Container
 	}
 	for i, c := range found {
 		if c != nil && c.State == runtime.Exited && d.isClaimed(strings.TrimPrefix(ownName(all[i].Names), "/")) { // it is starting again
-			found[i] = &runtime.Container{ID: c.ID, Labels: c.Labels, Proof: c.Proof, State: runtime.Created}
+			found[i] = &runtime.Container{ID: c.ID, Labels: c.Labels, Proof: c.Proof, State: runtime.Created, Kept: c.Kept}
 		}
 	}
 	if node != "" {

@@ -37,7 +37,7 @@ const (
 )
 
 // bridgeOptions names the driver options that the tasks' network copies from the engine's default network, if that has them.
-var bridgeOptions = []string{"com.docker.network.driver.mtu", "com.docker.network.bridge.host_binding_ipv4", masqueradeOption}
+var bridgeOptions = []string{"com.docker.network.driver.mtu", masqueradeOption}
 
 // masqueradeOption is the driver option of a network that is "false" if the machine is not to translate the network's addresses.
 const masqueradeOption = "com.docker.network.bridge.enable_ip_masquerade"

@@ -383,14 +383,15 @@ func TestResolvConf(t *testing.T) {
 const onMachine = "ORCH_TEST_ON_MACHINE"
 
 // TestNetworkOfAMachine runs itself again on a machine of its own. That machine has a firewall that drops what
-// is not allowed, and a neighbour in the range from which engines take subnets. Its engine restarts.
+// is not allowed, and a neighbour in the range from which engines take subnets. Its engine restarts, and gets another default
+// address for ports.
 func TestNetworkOfAMachine(t *testing.T) {
 	t.Parallel()
 	if os.Getenv(onMachine) != "" {
 		restartEngine(t)
 		return
 	}
-	machine := dockertest.NewSecond(t, dockertest.SecondConfig{Machine: "shore"})
+	machine := dockertest.NewSecond(t, dockertest.SecondConfig{Machine: "shore", DaemonJSON: `{"ip": "172.18.5.1"}`})
 	for _, args := range []string{
 		"iptables -P INPUT DROP", "iptables -P FORWARD DROP", "iptables -A INPUT -m conntrack --ctstate ESTABLISHED -j ACCEPT",
 		"ip link add lan type bridge", "ip addr add 172.18.5.1/24 dev lan", "ip link set lan up",
@@ -415,6 +416,7 @@ func TestNetworkOfAMachine(t *testing.T) {
 			continue
 		}
 		machine.Stop()
+		machine.Configure(restrictedPorts())
 		machine.Start()
 		fmt.Fprintln(in, "done")
 	}
@@ -423,8 +425,23 @@ func TestNetworkOfAMachine(t *testing.T) {
 	}
 }
 
+// restrictedPorts returns a daemon.json that keeps published ports on 127.0.0.2: only those of new networks, if the engine can do that.
+func restrictedPorts() string {
+	if dockertest.DefaultFlavor() == dockertest.Oldest {
+		return `{"ip": "127.0.0.2"}`
+	}
+	return `{"ip": "172.18.5.1", "default-network-opts": {"bridge": {"com.docker.network.bridge.host_binding_ipv4": "127.0.0.2"}}}`
+}
+
 func restartEngine(t *testing.T) {
 	r := newNetRig(t)
+	publishesOn := func(want string) {
+		t.Helper()
+		if got, err := r.DefaultHostIP(t.Context()); err != nil || got.String() != want {
+			t.Errorf("the default address for ports is %s (%v), want %s", got, err, want)
+		}
+	}
+	publishesOn("172.18.5.1")
 	if lan := netip.MustParsePrefix("172.18.0.0/16"); lan.Contains(r.dns) {
 		t.Errorf("the gateway has the addresses %s, which are those of a neighbour", r.gateway.Addresses())
 	}
@@ -446,6 +463,7 @@ func restartEngine(t *testing.T) {
 	<-r.gateway.Done()
 	r.restart(t)
 	talk("after")
+	publishesOn("127.0.0.2")
 	if after, err := r.cli.ContainerInspect(t.Context(), name); err != nil || after.ID != before.ID {
 		t.Errorf("the gateway is %.12s, want %.12s, which the engine has started again (%v)", after.ID, before.ID, err)
 	}

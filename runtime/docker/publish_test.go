@@ -15,6 +15,9 @@ import (
 func TestPublishOnAnAddress(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
+	if got, err := r.DefaultHostIP(t.Context()); err != nil || got.IsValid() {
+		t.Errorf("the default address for ports is %s (%v), want none", got, err)
+	}
 	port := testkit.FreePort(t)
 	start := func(job, ip string) error {
 		spec := r.spec(job, "listen", "80")

@@ -106,6 +106,47 @@ func TestLaterWritesOfALostHomeAreSetAside(t *testing.T) {
 	})
 }
 
+func TestRemovedNodeKeepsItsLaterWrites(t *testing.T) {
+	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
+		old, holder := c.primary(), c.holders()[0]
+		copied := c.filesOn(old, volume)
+		c.write()
+		late := c.filesOn(old, volume).without(copied)
+		old.crash()
+		c.wantFiles(copied)
+		c.nodes.Did(holder.Agent.RemoveNode(c.t.Context(), old.Name))
+
+		old.boot()
+		c.pass(10 * time.Minute)
+		if !old.Agent.State().IsBanned(old.ID) || len(old.running("")) > 0 {
+			c.fail("%s is not banned, or runs tasks", old)
+		}
+
+		old.Join(holder.Node)
+		c.await("a volume is set aside", failoverAfter, func() bool { return len(c.asides()) == 1 })
+		c.wantKept(old, late)
+	})
+}
+
+func TestRemovedNodeKeepsTheOnlyData(t *testing.T) {
+	inCluster(t, setup{machines: 3}, func(c *cluster) {
+		old, other := c.primary(), c.spare()
+		c.write()
+		want := c.filesOn(old, volume)
+		old.isolate()
+		c.pass(time.Minute)
+		c.nodes.Did(other.Agent.RemoveNode(c.t.Context(), old.Name))
+
+		old.boot()
+		c.await("the task has stopped", time.Minute, func() bool { return len(old.running("")) == 0 })
+		c.pass(10 * time.Minute)
+
+		old.Join(other.Node)
+		c.awaitTaskOn(old)
+		c.wantFiles(want)
+	})
+}
+
 // A backup job mounts the volume beside one of its own, which does not exist before its first run.
 func TestJobThatHasNotRunStopsNoCopies(t *testing.T) {
 	for name, machines := range map[string]int{"a copy takes over": 3, "a person follows the advice": 2} {

@@ -67,7 +67,7 @@ func TestTaskLeavesAHomeWithoutItsDisk(t *testing.T) {
 		want, primary, holder := c.writeAndReplicate(), c.primary(), c.holders()[0]
 		primary.loseDisk()
 		c.bringBack(primary)
-		c.wantMessage("waits for the disk")
+		c.wantMessage("waiting for its data disk")
 		c.must(c.orch("move db.0 %s --without-data", holder))
 		c.awaitTaskOn(holder)
 		c.wantFiles(want)

@@ -16,17 +16,26 @@ import (
 )
 
 var (
-	seeds     = flag.Uint64("seeds", 6, "how many seeds TestSeeds runs")
+	seeds     = flag.Uint64("seeds", 0, "how many seeds TestSeeds runs")
 	firstSeed = flag.Uint64("first", 1, "the first of these seeds")
 	oneSeed   = flag.Uint64("seed", 0, "the only seed that TestSeeds or TestYear runs")
 	stepCount = flag.Int("steps", 12, "how many steps it draws from each seed")
 )
 
-func TestSeeds(t *testing.T) {
-	from, count := *firstSeed, *seeds
+// chosenSeeds returns the seeds that the flags ask for, and skips the test if there are none.
+func chosenSeeds(t *testing.T, wanted uint64) (from, count uint64) {
+	t.Helper()
 	if *oneSeed != 0 {
-		from, count = *oneSeed, 1
+		return *oneSeed, 1
 	}
+	if wanted == 0 {
+		t.Skip("draws random steps; make test-random runs it")
+	}
+	return *firstSeed, wanted
+}
+
+func TestSeeds(t *testing.T) {
+	from, count := chosenSeeds(t, *seeds)
 	for seed := from; seed < from+count; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := setup{seed: seed, machines: 3 + int(seed%5/3), copies: 1 + int(seed%2), onDisk: seed%3 == 0}

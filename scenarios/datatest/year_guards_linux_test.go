@@ -29,10 +29,11 @@ func (y *year) domainDice(i uint64) dice {
 func (d dice) withDomains(steps string) string {
 	const site = " --domain ${1}.lan,to=https://192.0.2.1"
 	const door = " --domain door.lan/${1},http,redirect=inside.lan"
-	domains := d.of("", site, site+",tls,header=Server:", site+",allow=private",
-		site+" --domain ${1}.lan/admin,to=http://192.0.2.2,strip,allow=10.0.0.0/8")
+	const open = ",allow=all" // without it, a write after one with a rule is refused
+	domains := d.of("", site+open, site+",tls,header=Server:"+open, site+",allow=private",
+		site+open+" --domain ${1}.lan/admin,to=http://192.0.2.2,strip,allow=10.0.0.0/8")
 	if domains != "" {
-		domains += d.of("", door, door+",auth=users", door+",auth=users")
+		domains += d.of("", door+open, door+",auth=users", door+",auth=users")
 	}
 	return serviceWrite.ReplaceAllString(steps, "${0}"+domains)
 }

@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	years     = flag.Uint64("years", 30, "how many seeds TestYear runs")
+	years     = flag.Uint64("years", 0, "how many seeds TestYear runs")
 	yearSteps = flag.Int("year-steps", 20, "how many steps it draws from each")
 	shortens  = flag.Bool("shorten", false, "shorten a year that fails to the steps that matter")
 	ignored   = flag.String("ignore", "", "checks that fail no year, with commas")
@@ -58,10 +58,7 @@ func TestYear(t *testing.T) {
 	if !ok {
 		t.Fatalf("-without %s: want one of %q", *without, slices.Sorted(maps.Keys(rules)))
 	}
-	from, count := *firstSeed, *years
-	if *oneSeed != 0 {
-		from, count = *oneSeed, 1
-	}
+	from, count := chosenSeeds(t, *years)
 	for seed := from; seed < from+count; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			if bug == planted.None { // -failfast does not stop parallel tests

@@ -52,7 +52,7 @@ func (s step) oneOffName() string {
 // localName is the file or directory beside the Compose file that cp reads or creates.
 func (s step) localName() string { return fmt.Sprintf("cp-%d", s.number) }
 
-// DefaultSeeds are the seeds that CI plays. They were chosen so that together they have every kind of step and of mount.
+// DefaultSeeds are the seeds that make test-random plays. Together they have every kind of step and of mount.
 var DefaultSeeds = []uint64{6, 7, 21}
 
 // stepsPerSeed does not count the creation of volumes, the drain and the final down.

@@ -43,7 +43,7 @@ func features(seed uint64) map[string]bool {
 	return has
 }
 
-// TestDefaultSeedsCoverEverything fails if a change of the generator leaves CI's seeds without something that other seeds have. Choose
+// TestDefaultSeedsCoverEverything fails if a change of the generator leaves DefaultSeeds without something that other seeds have. Choose
 // other seeds then.
 func TestDefaultSeedsCoverEverything(t *testing.T) {
 	covered := map[string]bool{}

@@ -4,16 +4,28 @@ package historytest
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
+	"testing"
 
 	"github.com/anishathalye/porcupine"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
 )
+
+var wanted = flag.Bool("histories", false, "run the tests of random client histories")
+
+// SkipUnlessWanted skips a test without the flag -histories. Each run has another history, so such a test must not decide CI.
+func SkipUnlessWanted(t *testing.T) {
+	t.Helper()
+	if !*wanted {
+		t.Skip("draws random steps; make test-random runs it")
+	}
+}
 
 // A Workload describes the clients of a history.
 type Workload struct {

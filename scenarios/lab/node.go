@@ -283,7 +283,13 @@ const WeightsVariable = "ORCHLAB_WEIGHTS"
 
 // env returns the environment of the node's agents.
 func (n *Node) env() []string {
-	env := append(cleanEnv(), n.lab.cfg.Env...)
+	env := cleanEnv()
+	if n.lab.cfg.Driver == "docker" {
+		// The nodes share the host's engine. They cannot filter from their own namespaces, and must not change the host's firewall.
+		env = append(env, "ORCH_ISOLATE=false")
+	}
+
+	env = append(env, n.lab.cfg.Env...)
 	env = append(env, WeightsVariable+"="+n.lab.cfg.Weights) // also if it is empty, to replace an inherited value
 	if n.lab.cfg.Driver == "docker" {                        // a join also waits for the engine, which may be busy
 		env = append(env, "ORCH_JOIN_TIMEOUT=20s")

@@ -97,7 +97,7 @@ func TestDist(t *testing.T) {
 			{"sha256sum --check checksums.txt | grep -c OK", "3"},
 			{"tar -tf " + archive, "orch\nLICENSE\ncompletions/orch.bash\ncompletions/orch.fish\ncompletions/_orch"},
 			{"rpm -qp --queryformat '%{NAME} %{VERSION}' " + rpm, "orch " + strings.Replace(version, "-", "~", 1)},
-			{`rpm -qp --queryformat '[%{FILEMODES:perms} %{FILEUSERNAME} %{FILENAMES}\n]' ` + rpm, `drwxr-xr-x root /etc/orch
+			{`rpm -qp --queryformat '[%{FILEMODES:perms} %{FILEUSERNAME} %{FILENAMES}\n]' ` + rpm, `drwx------ root /etc/orch
 -rwxr-xr-x root /usr/bin/orch
 -rw-r--r-- root /usr/lib/systemd/system/orch.service
 -rw-r--r-- root /usr/share/bash-completion/completions/orch

@@ -42,9 +42,9 @@ func TestRealKernel(t *testing.T) {
 	m.Must(t, "dpkg -i orch.deb && systemctl enable --now orch")
 	m.wantAgent(t, version, commit)
 
-	// ORCH_ISOLATE would allow the gateway only 30 seconds to start, which an emulated processor can exceed.
+	// On an emulated processor, the gateway can take longer to start than a task waits for it.
 	m.Await(t, "docker ps --quiet --filter label=orch.network.node", `\w`)
-	m.Must(t, "orch network isolate --yes")
+	m.Await(t, "orch network ls 2>&1", "the cluster is isolated")
 
 	t.Run("limits and stats", m.checkLimits)
 	t.Run("OOM reports", m.checkOOMReports)

@@ -33,10 +33,11 @@ var (
 	V06 = Release{Version: "0.6.0", Commit: "60228d83", Format: 5}
 	V07 = Release{Version: "0.7.0", Commit: "4109cc81", Format: 6}
 	V08 = Release{Version: "0.8.0", Commit: "0d0d43e7", Format: 6}
+	V09 = Release{Version: "0.9.0", Commit: "abf7f5d4", Format: 6}
 )
 
 // All lists the releases, oldest first.
-var All = []Release{V01, V02, V03, V04, V05, V06, V07, V08}
+var All = []Release{V01, V02, V03, V04, V05, V06, V07, V08, V09}
 
 // Latest is the most recent release.
 var Latest = All[len(All)-1]

@@ -88,15 +88,19 @@ func (e *engine) snapshotTime(names []string) (at time.Time) {
 
 // promoteReplicas promotes the replicas on this host to primaries, which takes up to two seconds.
 func (w *worker) promoteReplicas(e *effect.PromoteReplicas, done func(error)) {
+	// The node accepts no update from now on, so a primary that returns can make other replicas newer. The second vote then fails.
 	engine := &w.host.engine
+	if !engine.snapshotTime(e.Volumes).IsZero() {
+		for _, name := range e.Volumes {
+			w.sim.checkNewest(w.host, name)
+		}
+	}
+
 	w.after(w.sim.between(50*time.Millisecond, 2*time.Second), func() {
 		e.SnapshotTime = engine.snapshotTime(e.Volumes)
 		if e.SnapshotTime.IsZero() {
 			done(errors.New("there is no copy"))
 			return
-		}
-		for _, name := range e.Volumes {
-			w.sim.checkNewest(w.host, name)
 		}
 		w.sim.promote(w.host, e.Volumes)
 		done(nil)
@@ -114,7 +118,7 @@ func (s *Sim) promote(h *host, names []string) {
 	}
 }
 
-// checkNewest checks, when h promotes its replica, that no other host has a newer one while a majority of hosts reaches both.
+// checkNewest checks, when h begins to promote its replica, that no other host has a newer one while a majority of hosts reaches both.
 func (s *Sim) checkNewest(h *host, name string) {
 	for _, o := range s.hosts {
 		v := o.engine.volumes[name]

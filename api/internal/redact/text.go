@@ -6,23 +6,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/mounterr"
+	"github.com/exitae337/orchestergo/api/sanitize"
 )
-
-// Nodes store a failure as a sentence, which other sentences quote and cut. Only the words before a quotation mark it, and nothing marks
-// its end, so the rest of the text is hidden. These patterns must keep the wordings of all releases.
-var (
-	// beforeOutput precedes the output of a health check or a hook.
-	beforeOutput = regexp.MustCompile(`(^|[^\w.-])(unhealthy|not healthy within its start timeout|` +
-		`post_start (has )?failed(: \S+ exited with code \d+)?): `)
-
-	// beforeOptions precedes the message of a volume driver, which may quote any option in any form.
-	beforeOptions = regexp.MustCompile(`(mounting volume[^:]*|failed to (mount local|populate) volume|network volume address|` +
-		`mount device url|VolumeDriver\.\w+|(^|: )create [\w.-]+|running volume create option): `)
-)
-
-// mountCause matches the usual causes of a failed mount, which reveal no option.
-var mountCause = regexp.MustCompile(`: (permission denied|operation not (permitted|supported)|invalid argument|no route to host|` +
-	`no such (device|host|file or directory)|connection (refused|timed out)|host is down|network is unreachable|no space left on device)`)
 
 var filesImage = regexp.MustCompile(api.FilesImage + `[0-9a-f]{20}`)
 
@@ -39,11 +24,11 @@ func (r *Reader) message(of subject, text string) string {
 		return text
 	}
 
-	if at := beforeOutput.FindStringIndex(text); at != nil && !r.readsLogs(of) {
-		text = text[:at[1]] + api.Hidden
+	if clean := sanitize.WithoutOutput(text); clean != text && !r.readsLogs(of) {
+		text = clean
 	}
-	if at := beforeOptions.FindStringIndex(text); at != nil && !r.owns(of) {
-		text = text[:at[1]] + api.Hidden + mountCause.FindString(text[at[0]:])
+	if clean := sanitize.WithoutVolumeMessage(text); clean != text && !r.owns(of) {
+		text = clean
 	}
 	return text
 }

@@ -58,7 +58,3 @@ web  app:1  outdated  aaaaaaaaaaaa  bbbbbbbbbbbb  docker.io
 			WantOut(t, "[n0 n1]\n")
 	})
 }
-
-func TestImagesPushStillWorks(t *testing.T) {
-	clitest.Orch(&clitest.Fake{}, strings.Fields("images push app:1 n2")...).Want(t, exit.Done, "n2 has the image")
-}

@@ -170,17 +170,19 @@ services:
 
 		r.file = web
 		visit(r.do("deploy", exit.Done), http.StatusForbidden)
-		r.do("deploy --prune --dry-run", exit.Done, "shop.lan/admin is no longer protected")
-		visit(r.do("deploy --prune", exit.Done, "shop.lan/admin is no longer protected"), http.StatusPermanentRedirect)
+		r.do("deploy --prune --dry-run", exit.Refused, "shop.lan/admin is protected")
+		visit(r.do("deploy --prune", exit.Refused, "shop.lan/admin is protected"), http.StatusForbidden)
+		r.file = strings.Replace(web, ",http", ",http,allow=all", 1)
+		visit(r.do("deploy --prune", exit.Done), http.StatusPermanentRedirect)
 	})
 }
 
-func TestPruneWarnsOfAnInheritedGuard(t *testing.T) {
+func TestPruneKeepsAnInheritedGuard(t *testing.T) {
 	withReleases(t, 1, shopWithInheritedGuard, func(_ *testing.T, r *releaseRig) {
 		const deploy = "SITE=shop.lan GUARD=,allow=192.0.2.1 TAG=1 deploy"
 		r.do(deploy, exit.Done)
 		r.file, _, _ = strings.Cut(r.file, "  web:")
 		r.do(deploy, exit.Done)
-		r.do(deploy+" --prune", exit.Done, "shop.lan/api is no longer protected by allow=192.0.2.1")
+		r.do(deploy+" --prune", exit.Refused, "shop.lan/api is protected by allow=192.0.2.1")
 	})
 }

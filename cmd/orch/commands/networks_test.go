@@ -33,7 +33,11 @@ func (o *operator) answers(line string, code int, wants ...string) {
 
 func TestIsolateAndOpen(t *testing.T) {
 	asOperator(t, func(t *testing.T, o *operator) {
-		o.orch("deploy -p shop "+clitest.Save(t, shopWithNetworks), exit.Done, "the networks of shop are not enforced")
+		o.orch("network ls", exit.Done, "the cluster is isolated")
+		o.orch("network open", exit.Done)
+		if got := o.orch("deploy -p shop "+clitest.Save(t, shopWithNetworks), exit.Done).Err; strings.Contains(got, "not enforced") {
+			t.Errorf("got %q, want no warning in a cluster that its operator has opened", got)
+		}
 		o.orch("run --name blog v1", exit.Done)
 		began := o.Now()
 		o.answers("explain blog --to db.shop", exit.Done, "only because network isolation is off")
@@ -71,7 +75,6 @@ func TestIsolateAndOpen(t *testing.T) {
 
 func TestStepsAndOneOffsHaveTheNetworksOfTheirService(t *testing.T) {
 	asOperator(t, func(t *testing.T, o *operator) {
-		o.orch("network isolate --yes", exit.Done)
 		file := clitest.Save(t, shopWithNetworks)
 		o.orch("deploy -p shop "+file, exit.Done)
 		o.orch("run -d --name once --like shop-db -- send", exit.Done)
@@ -135,6 +138,7 @@ func TestChangesOfEgressAreNamed(t *testing.T) {
 
 func TestExplainToKnowsNames(t *testing.T) {
 	asOperator(t, func(t *testing.T, o *operator) {
+		o.orch("network open", exit.Done)
 		o.orch("deploy -p shop "+clitest.Save(t, shopWithNetworks), exit.Done)
 		o.orch("run -d --name blog --ingress 8080:80 --domain blog.lan:80 v1", exit.Done)
 		o.answers("explain blog --to db", exit.Done, "use db.shop")
@@ -157,7 +161,6 @@ func TestExplainToKnowsNames(t *testing.T) {
 
 func TestCanariesHaveTheNetworksOfBothVersions(t *testing.T) {
 	asOperator(t, func(_ *testing.T, o *operator) {
-		o.orch("network isolate --yes", exit.Done)
 		o.orch("run --name db --network old v1", exit.Done)
 		o.orch("run --name shared-db --project shared --network new v1", exit.Done)
 		o.orch("run --name web --network old --replicas 2 --update-monitor 2s v1", exit.Done)

@@ -56,11 +56,13 @@ func TestRemovalInAMinorityAsksFirst(t *testing.T) {
 		// The API removes the node, and gives the same warning.
 		removed, err := client.RemoveNode(t.Context(), "n2")
 		testkit.Must(t, err)
-		if all := removed.Warnings; len(all) != 1 || all[0].Code != api.WarnSecondWriter || all[0].Subject != "app" {
-			t.Errorf("got the warnings %+v, want second_writer for app", all)
+		if all := removed.Warnings; len(all) != 2 || all[0].Code != api.WarnSecondWriter || all[0].Subject != "app" ||
+			all[1].Code != api.WarnNotBanned {
+			t.Errorf("got the warnings %+v, want second_writer for app, and not_banned", all)
 		}
 
-		runOnTerminal(t, client, "node rm n1", "y\n").Want(t, exit.Done, forkWarning)
+		runOnTerminal(t, client, "node rm n1 --dry-run", "").Want(t, exit.Done, "does not ban node n1", "orch token rotate")
+		runOnTerminal(t, client, "node rm n1", "y\n").Want(t, exit.Done, forkWarning, "does not ban node n1", "orch token rotate")
 	})
 }
 

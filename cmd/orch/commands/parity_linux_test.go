@@ -135,21 +135,21 @@ var parityCases = map[string]parityCase{
 	},
 	"omitted allow": {
 		setup:   []string{"deploy -d <<< services: {web: {image: 'app:1', x-orch-domains: ['a.lan,allow=10.0.0.0/8']}}"},
-		command: "deploy -d <<< services: {web: {image: 'app:1', x-orch-domains: [a.lan]}}",
+		command: "deploy -d <<< services: {web: {image: 'app:1', x-orch-domains: [a.lan]}}", exit: exit.Refused,
 		request: `PUT /v1/jobs/shop-web {"domains":[{"name":"a.lan"}]}`,
-		warning: api.WarnGuardLost, finding: "a.lan is no longer protected by allow=10.0.0.0/8",
+		status:  409, refusal: api.GuardLost, finding: "a.lan is protected by allow=10.0.0.0/8",
 	},
 	"removed guard of another job": {
 		setup:   []string{guardedWiki, "run -d --name api --domain a.lan/api app:1"},
-		command: "rm wiki",
+		command: "rm wiki", exit: exit.Refused,
 		request: "DELETE /v1/jobs/wiki",
-		warning: api.WarnGuardLost, finding: "a.lan/api is no longer protected by allow=10.0.0.0/8",
+		status:  409, refusal: api.GuardLost, finding: "a.lan/api is protected by allow=10.0.0.0/8",
 	},
-	"inherited guard": {
+	"bypassed guard": {
 		setup:   []string{guardedWiki},
-		command: "run -d --name api --domain a.lan/api app:1",
-		request: `PUT /v1/jobs/api {"image":"app:1","domains":[{"name":"a.lan","path":"/api"}]}`,
-		status:  201, warning: api.WarnDomainAccess, finding: "route a.lan/api of job api inherits the access rules of job wiki",
+		command: "run --name api -p 8080:80 --domain a.lan/api app:1",
+		request: `PUT /v1/jobs/api {"image":"app:1","ports":[{"published":8080,"target":80}],"domains":[{"name":"a.lan","path":"/api"}]}`,
+		status:  201, warning: api.WarnDomainAccess, finding: "job api also publishes port 8080, which bypasses the access rules of a.lan",
 	},
 	"login service scaled to zero": {
 		setup:   []string{loginService, wikiWithLogin},
@@ -181,11 +181,6 @@ var parityCases = map[string]parityCase{
 		command: "rm mark",
 		request: "DELETE /v1/jobs/mark",
 		warning: api.WarnEgressChanged, finding: "edge can now reach the LAN and the internet",
-	},
-	"networks in an open cluster": {
-		command: "deploy <<< {services: {web: {image: 'app:1', networks: [back]}}, networks: {back: {}}}",
-		request: `PUT /v1/jobs/shop-web {"image":"app:1","labels":{"orch.project":"shop","orch.networks":"shop_back"}}`,
-		status:  201, warning: api.WarnNotIsolated, finding: "are not enforced: the cluster is open",
 	},
 	"missing secret": {
 		command: "deploy <<< {services: {web: {image: 'app:1', secrets: [key]}}, secrets: {key: {external: true}}}", exit: exit.NotFound,

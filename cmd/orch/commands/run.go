@@ -82,6 +82,9 @@ func Execute(ctx context.Context, env *console.Env, args []string) int {
 	root.SetArgs(composecmd.SpellOut(root, joinFlagValues(append([]string{}, args...)))) // nil would mean os.Args
 	cmd, err := root.ExecuteContextC(ctx)
 
+	if refusal := env.OldServerError(); err != nil && refusal != nil {
+		err = refusal // the command's own errors only follow from it
+	}
 	err = labcmd.PointToLab(ctx, env, cmd, err)
 	code := report(ctx, env, cmd, err)
 	if code != exit.Done {

@@ -46,6 +46,7 @@ func newVersionCommand(env *console.Env) *cobra.Command {
   orch version --format '{{.Client.Version}}'`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			env.AcceptOldServers()
 			err := cli.WithTimeout(env, cmd, func(ctx context.Context, c console.Client) error {
 				return printVersions(env, askServer(ctx, c), f.Options)
 			})

@@ -380,7 +380,7 @@ func TestDeletedCopyThatWasSetAsideIsNamed(t *testing.T) {
 		r.wantRestored(r.must("update db --copies 0", "orch volume ls --deleted"), "")
 		r.Pass(30 * time.Second)
 
-		// Version 0.8.0 prints the predicted name.
+		// A client of the API may have taken the name from the prediction.
 		refusal := r.run("volume restore --as old "+plans[1].Name).Want(t, exit.NotFound, "set aside")
 		for _, volume := range r.volumes() {
 			if volume.SetAside && r.read(1, volume.Name) == "first" && strings.Contains(refusal.Err, volume.Name) {

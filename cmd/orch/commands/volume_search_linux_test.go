@@ -330,3 +330,20 @@ func TestSearchAndRecords(t *testing.T) {
 		r.must(searchRun + "--scratch /d db")
 	})
 }
+
+// The cluster does not search for a volume that has a record, even if only a copy is left.
+func TestDeployOntoAVolumeWithoutPrimary(t *testing.T) {
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.runWithCopy()
+		r.must("rm db")
+		r.must("volume rm app --node n0")
+
+		up := composeIn(t, "\nservices: {db: {image: db, volumes: ['app:/d']}}\nvolumes: {app: {name: app}}") + "up -d --wait"
+		r.run(up).Want(t, exit.Waiting, "only copies of volume app are left")
+
+		r.must("move shop-db.0 n1")
+		if got := r.read(1, "app"); got != "first" {
+			t.Errorf("got the data %q, want that of the copy", got)
+		}
+	})
+}

@@ -48,7 +48,7 @@ func (p part) resources() {
 	p.made.earlier, p.job.Resources = or(api.NewJob().Resources), or(DefaultReservation)
 }
 
-// KeepReservation avoids a restart after an upgrade of orch. If old, the job of s in the cluster, has the larger default
+// KeepReservation avoids a restart of a stored job. If old, the job of s in the cluster, was stored with the larger default
 // reservation of earlier releases, and nothing else would replace its tasks, s keeps that reservation.
 func (s *Service) KeepReservation(old api.Job) {
 	if old.Resources != s.earlier {

@@ -32,13 +32,14 @@ func TestOptionsOfDomains(t *testing.T) {
 
 func TestDomainsInheritGuardsOfOtherServices(t *testing.T) {
 	for name, tt := range map[string]struct{ own, other, want string }{
-		"a longer path":       {`a.lan/api`, `x-orch-domains: "a.lan,auth=users"`, "[a.lan/api,auth=users]"},
-		"a service left out":  {`a.lan/api`, `x-orch-domains: "a.lan,auth=users", profiles: [later]`, "[a.lan/api,auth=users]"},
-		"a guard of its own":  {`a.lan/api,auth=bots`, `x-orch-domains: "a.lan,auth=users"`, "[a.lan/api,auth=bots]"},
-		"public on purpose":   {`a.lan/api,allow=all`, `x-orch-domains: "a.lan,auth=users"`, "[a.lan/api,allow=all]"},
-		"a guard further in":  {`a.lan`, `x-orch-domains: "a.lan/admin,auth=users"`, "[a.lan]"},
-		"another name":        {`a.lan/api`, `x-orch-domains: "b.lan,auth=users"`, "[a.lan/api]"},
-		"an exempted subpath": {`a.lan/hook/x`, `x-orch-domains: ["a.lan,auth=users", a.lan/hook]`, "[a.lan/hook/x]"},
+		"a longer path":          {`a.lan/api`, `x-orch-domains: "a.lan,auth=users"`, "[a.lan/api,auth=users]"},
+		"a service left out":     {`a.lan/api`, `x-orch-domains: "a.lan,auth=users", profiles: [later]`, "[a.lan/api,auth=users]"},
+		"a guard of its own":     {`a.lan/api,auth=bots`, `x-orch-domains: "a.lan,auth=users"`, "[a.lan/api,auth=bots]"},
+		"public on purpose":      {`a.lan/api,allow=all`, `x-orch-domains: "a.lan,auth=users"`, "[a.lan/api,allow=all]"},
+		"a guard further in":     {`a.lan`, `x-orch-domains: "a.lan/admin,auth=users"`, "[a.lan]"},
+		"another name":           {`a.lan/api`, `x-orch-domains: "b.lan,auth=users"`, "[a.lan/api]"},
+		"an exempted subpath":    {`a.lan/hook/x`, `x-orch-domains: ["a.lan,auth=users", "a.lan/hook,allow=all"]`, "[a.lan/hook/x]"},
+		"a subpath of a subpath": {`a.lan/hook/x`, `x-orch-domains: ["a.lan,auth=users", a.lan/hook]`, "[a.lan/hook/x,auth=users]"},
 	} {
 		plan := planOf(t, fmt.Sprintf(`services: {api: {image: x, x-orch-domains: "%s"}, web: {image: x, %s}}`, tt.own, tt.other))
 		if got := fmt.Sprint(plan.Services[0].Job.Domains); got != tt.want {

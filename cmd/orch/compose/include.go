@@ -25,24 +25,22 @@ func (p *Project) checkIncluded(o *cli.ProjectOptions) error {
 // that are checked already.
 func (p *Project) checkIncludes(names []string, dir string, env types.Mapping, seen map[string]bool) error {
 	for _, entry := range p.includesOf(names, seen) {
-		files := pathsIn(entry, dir, env)
+		files := p.pathsIn(entry, dir, env)
 		if _, path := child(entry, "path"); path != nil {
-			files = pathsIn(path, dir, env)
+			files = p.pathsIn(path, dir, env)
 		}
 		if len(files) == 0 {
 			continue
 		}
 		_, given := child(entry, "project_directory")
-		ownDir := append(pathsIn(given, dir, env), filepath.Dir(files[0]))[0]
+		ownDir := append(p.pathsIn(given, dir, env), filepath.Dir(files[0]))[0]
 		_, given = child(entry, "env_file")
-		envFiles := pathsIn(given, dir, env)
+		envFiles := p.pathsIn(given, dir, env)
 		if len(envFiles) == 0 {
 			envFiles = []string{filepath.Join(ownDir, ".env")}
 		}
-		for _, name := range envFiles {
-			if err := p.checkVariables(name); err != nil {
-				return err
-			}
+		if err := p.checkVariables(envFiles, env); err != nil {
+			return err
 		}
 		envFiles = slices.DeleteFunc(envFiles, func(name string) bool { return !isRegular(name) })
 		own, _ := dotenv.GetEnvFromFile(env, envFiles)
@@ -71,7 +69,7 @@ func (p *Project) includesOf(names []string, seen map[string]bool) (entries []*y
 }
 
 // pathsIn returns the paths in n, which is one, a list of them or nil, with the variables of env and joined to dir.
-func pathsIn(n *yaml.Node, dir string, env types.Mapping) (paths []string) {
+func (p *Project) pathsIn(n *yaml.Node, dir string, env types.Mapping) (paths []string) {
 	if n == nil {
 		return nil
 	}
@@ -80,7 +78,7 @@ func pathsIn(n *yaml.Node, dir string, env types.Mapping) (paths []string) {
 		items = resolved(n).Content
 	}
 	for _, item := range items {
-		path, err := template.SubstituteWithOptions(resolved(item).Value, env.Resolve, template.WithoutLogging)
+		path, err := template.SubstituteWithOptions(resolved(item).Value, p.expansion.count(env.Resolve), template.WithoutLogging)
 		if err != nil || path == "" {
 			continue
 		}

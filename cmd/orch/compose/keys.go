@@ -38,11 +38,11 @@ var keys = []key{
 	ignored("services.depends_on.restart", "the service keeps running when its dependency is updated or restarted: use `orch restart`").
 		onlyAt((*Project).restartDependencies),
 
-	honoured("services.ports", "published on every node, and forwarded to a ready task"),
+	honoured("services.ports", "published on every node, and forwarded to a ready task. A service with only internal networks publishes none"),
 	honoured("services.ports.target", ""),
-	honoured("services.ports.published", "defaults to the container port, not to a random port"),
+	honoured("services.ports.published", "without a number, or with 0, a free port from 30000 to 32767. Of a range, a free one. Later deploys keep the number"),
 	honoured("services.ports.protocol", "a UDP port is open only on the node of the task. Other services reach it on any node"),
-	honoured("services.ports.host_ip", "`127.0.0.1` is open on every node, and another address only on the node of the task"),
+	honoured("services.ports.host_ip", "`127.0.0.1`, `0.0.0.0` and `::` are open on every node, and another address only on the node of the task"),
 	honoured("services.ports.mode", "`host` opens the port only on the node of the task"),
 	needless("services.ports.name", "it only describes the port"),
 	needless("services.ports.app_protocol", "it only describes the port"),
@@ -52,7 +52,7 @@ var keys = []key{
 		sets(part.networks),
 	honoured("services.networks.aliases", ""),
 	ignored("services.networks.priority", "all tasks share one underlying network"),
-	ignored("services.networks.gw_priority", "all tasks share one underlying network"),
+	ignored("services.networks.gw_priority", "all tasks share one underlying network; it only decides whose host_binding_ipv4 applies"),
 	ignored("services.networks.use_service_name_alias", "a service is always reachable by its name").onlyAt((*Project).hiddenNames),
 	ignored("services.networks.driver_opts", "all tasks share one underlying network"),
 	ignored("services.networks.interface_name", "all tasks share one underlying network"),
@@ -360,8 +360,10 @@ var keys = []key{
 	ignored("networks.attachable", "no Docker network of this name is created; other containers must use published ports"),
 	ignored("networks.labels", "all tasks share one underlying network"),
 	ignored("networks.enable_ipv4", "tasks always have IPv4").onlyAt((*Project).networksWithoutIPv4),
-	honoured("networks.internal", "in an [isolated](networking.md#isolation) cluster, a service with only such networks has no egress"),
-	ignored("networks.driver_opts", "all tasks share one underlying network"),
+	honoured("networks.internal",
+		"a service with only such networks publishes no ports. In an [isolated](networking.md#isolation) cluster, it has no egress"),
+	ignored("networks.driver_opts", "all tasks share one underlying network; only "+HostBindingOption+" applies").
+		onlyAt((*Project).ignoredDriverOptions),
 	ignored("networks.enable_ipv6", "tasks have IPv6 if the engine of their node has it: set ipv6 in its daemon.json"),
 	ignored("networks.ipam", "addresses are assigned by the node: use the service name instead"),
 

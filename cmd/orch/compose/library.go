@@ -48,7 +48,12 @@ func loadFiles[T any](ctx context.Context, p *Project, o *cli.ProjectOptions, lo
 	if err := p.checkIncluded(o); err != nil {
 		return loaded, err
 	}
-	return load(ctx)
+
+	err = withPipes(o, func() error {
+		loaded, err = load(ctx)
+		return err
+	})
+	return loaded, err
 }
 
 // allowQuotedModes is an option of compose-go that reads a quoted mode of a tmpfs as octal, as Docker does.

@@ -95,12 +95,7 @@ func readRegular(name string) ([]byte, error) {
 	if !isRegular(name) {
 		return nil, fmt.Errorf("%s is not a regular file", name)
 	}
-	r, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	return readLimited(r, shorten(name))
+	return readNamed(name)
 }
 
 // lineAt returns the number of the line that has the byte with that offset.

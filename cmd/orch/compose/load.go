@@ -49,6 +49,7 @@ type Project struct {
 	files       []file                    // the Compose files, and those that they include themselves
 	others      map[string]bool           // the files that include and extends name, at any depth
 	stdin       []byte                    // the file "-"
+	expansion   expansion                 // of all variables so far
 	derived     map[string]derivation     // by the name of the service
 	manualJobs  types.Services            // the jobs without a schedule that the command does not need
 	distributed map[mountUse]distribution // the bind mounts whose content can be sent to all machines
@@ -91,6 +92,7 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 	p.Named = s.Project != "" || o.Environment[consts.ComposeProjectName] != ""
 	p.Project, err = loadFiles(ctx, p, o, o.LoadProject)
 	if err == nil {
+		p.restoreNames(o.ConfigPaths)
 		p.warnOfResets()
 		err = p.resolve(ctx, s)
 	}
@@ -198,7 +200,8 @@ func (p *Project) options(s Source, more ...cli.ProjectOptionsFn) (*cli.ProjectO
 		cli.WithWorkingDirectory(s.ProjectDir), cli.WithEnv(s.Environ), cli.WithEnvFiles(s.EnvFiles...), p.withDotEnv,
 		cli.WithConfigFileEnv, cli.WithDefaultConfigPath,
 		cli.WithEnvFiles(s.EnvFiles...), withSizes, p.withDotEnv, // again, since the files may lie in another directory
-		cli.WithDefaultProfiles(s.Profiles...), cli.WithName(s.Project), cli.WithLoadOptions(allowReplicaMounts, allowQuotedModes),
+		cli.WithDefaultProfiles(s.Profiles...), cli.WithName(s.Project),
+		cli.WithLoadOptions(p.expansion.limitInterpolation, allowReplicaMounts, allowQuotedModes),
 		p.withSizesOfOthers, cli.WithoutEnvironmentResolution, cli.WithoutLabelsResolution, // see readEnvFiles
 	}
 	return cli.NewProjectOptions(s.Files, slices.Concat(usual, more)...)

@@ -53,7 +53,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 		t.Run(what, func(t *testing.T) {
 			p := read(t, write(t, f.name, f.content), compose.Source{})
 			plan := compose.Make(p)
-			if len(plan.Services) != 1 || plan.Services[0].Job.Name != "shop-web" || plan.Services[0].Job.Ports[0].Published != 80 {
+			if len(plan.Services) != 1 || plan.Services[0].Job.Name != "shop-web" || plan.Services[0].Job.Ports[0].Target != 80 {
 				t.Errorf("got %+v", plan)
 			}
 			if len(p.Warnings)+len(plan.Findings) > 0 {

@@ -73,7 +73,9 @@ type Service struct {
 
 	parent  string        // see [derivation]
 	inputs  []string      // arguments of docker build, see [part.buildInputs]
-	earlier api.Resources // what earlier releases reserved for a task
+	earlier api.Resources // the reservation of a task in a job that an earlier release has stored
+
+	newPorts map[portKey]portRange // the published ports that the plan has chosen, each with the numbers that it may have
 
 	contextImages []string          // the images of the services that are additional contexts of the build
 	instructions  string            // the content of the Dockerfile, or "" if it cannot be read here

@@ -15,12 +15,15 @@ import (
 // the same if a service writes there, see [writer], or if the deployed job mounts it. So the decision does not change with what a
 // program has written, nor with the profiles of a command.
 
-// Deployed is what the cluster knows about the mounts of a project.
+// Deployed is what the cluster knows about the mounts and ports of a project.
 type Deployed struct {
 	Jobs      map[string]api.Job // the jobs of its services, by name
 	Data      map[string]string  // by the path of a file on the node: the job that has kept data in it, and may be removed by now
 	InNodeDir bool               // the project's directory on this machine is its node directory, although nothing names it
 	OneOff    bool               // the plan is for a one-off command, and replaces no job
+
+	Others   []api.Job             // the jobs outside the project, if it publishes ports
+	InDocker map[string]PortPolicy // by name: its external networks that exist in Docker and restrict ports
 }
 
 // hasNodeDir reports whether the project has a node directory.

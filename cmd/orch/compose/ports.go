@@ -12,43 +12,41 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// anyAddress are the ways to write that a port is open on all addresses.
-var anyAddress = []string{"", "0.0.0.0", "::"}
-
 // ports publishes the ports of the service: on every machine, where that is possible.
 func (p part) ports() {
+	p.recordHostBindings()
+	if len(p.Ports) > 0 && p.NetworkMode != "host" && p.hasOnlyInternalNetworks() {
+		p.warn(p.at("ports"), "not published: all networks of the service are internal; to publish ports, add a network that is not")
+		return
+	}
+
 	var local []string // those that are open on one machine only
 	var first []string // the path of the first of them
+	numbers := p.newPortNumbers()
 	for i, c := range p.Ports {
 		at := p.at("ports", fmt.Sprint(i))
-		port := p.portOf(c)
-		published, err := p.choosePort(c.Published, port.Protocol)
-		switch {
-		case p.NetworkMode == "host":
+		if p.NetworkMode == "host" {
 			p.warn(at, "ignored: with network_mode host, the service listens directly on the host's ports")
 			continue
-		case c.Published == "" && p.portTaken(port.Target, port.Protocol):
-			p.warn(at, "not published: port %d is already in use; choose a published port, such as 8080:%d", c.Target, c.Target)
-			continue
-		case c.Published == "":
-			published = port.Target // Docker takes any that is free, which nobody could find on many machines
-		case err != nil:
+		}
+		published, err := numbers.choose(c)
+		if err != nil {
 			p.refuse(at, "%q is not a port", c.Published)
 			continue
-		case strings.Contains(c.Published, "-"):
-			p.warn(at, "using port %d from the range %s", published, c.Published)
 		}
-		port.Published = published
-		if slices.Contains(p.job.Ports, port) { // on all addresses, first of IPv4 and then of IPv6
-			continue
+
+		ports := p.portsOf(c, published)
+		for _, port := range ports {
+			if !slices.Contains(p.job.Ports, port) {
+				p.job.Ports = append(p.job.Ports, port)
+			}
 		}
-		if port.HostIP != "" && !port.Ingress() || port.Protocol != "tcp" && p.job.Type == api.ServiceJob {
+		if text := p.describeIfLocal(c, ports[0]); text != "" && !slices.Contains(local, text) {
 			if len(local) == 0 {
 				first = at
 			}
-			local = append(local, port.HostPort()+"/"+port.Protocol)
+			local = append(local, text)
 		}
-		p.job.Ports = append(p.job.Ports, port)
 	}
 	if more := len(local) - 3; more > 1 {
 		local = append(local[:3], fmt.Sprintf("%d others", more))
@@ -57,6 +55,22 @@ func (p part) ports() {
 		p.warn(first, "published only on the node that runs the task: %s", strings.Join(local, ", "))
 	}
 	p.proxyProtocol()
+}
+
+// describeIfLocal returns how a warning names a port that the user may expect on every node, but that is open on only one. It returns ""
+// for any other port.
+func (p part) describeIfLocal(c types.ServicePortConfig, port api.Port) string {
+	if port.OnAllAddresses() {
+		port.HostIP = ""
+	}
+	isLocal := port.HostIP != "" && !port.Ingress() || port.Protocol != "tcp" && p.job.Type == api.ServiceJob
+	switch {
+	case !isLocal:
+		return ""
+	case c.Published != strconv.Itoa(port.Published): // the number is final only once the cluster is known
+		return fmt.Sprintf("container port %d/%s", port.Target, port.Protocol)
+	}
+	return port.HostPort() + "/" + port.Protocol
 }
 
 // proxyProtocol turns on the PROXY protocol for the ingress ports whose targets x-orch-proxy-protocol lists, and refuses a
@@ -94,41 +108,21 @@ func (p part) exposeUDP() {
 	}
 }
 
-// choosePort returns the number of the node's port for the value of published. Of a range, such as 8000-8010, it is the first
-// one that is free in the project, or else the last.
-func (p part) choosePort(published, protocol string) (int, error) {
-	from, to, _ := strings.Cut(published, "-")
-	number, err := strconv.Atoi(from)
-	for last, _ := strconv.Atoi(to); number < last && p.portTaken(number, protocol); {
-		number++
+// portsOf returns the ports of the job for c. There are two if the service's network names all addresses, which includes IPv6.
+func (p part) portsOf(c types.ServicePortConfig, published int) (ports []api.Port) {
+	addresses := []string{cmp.Or(c.HostIP, p.hostBinding())}
+	if c.HostIP == "" && addresses[0] == "0.0.0.0" {
+		addresses = append(addresses, "::")
 	}
-	return number, err
-}
 
-// portTaken reports whether some service of the project publishes that port of the node: by its number in the file, or because
-// it was chosen for a job so far.
-func (p part) portTaken(number int, protocol string) bool {
-	for _, s := range p.Services {
-		for _, c := range s.Ports {
-			if c.Published == strconv.Itoa(number) && cmp.Or(c.Protocol, "tcp") == protocol {
-				return true
-			}
-		}
-	}
-	has := func(o api.Port) bool { return o.Published == number && o.Protocol == protocol }
-	return slices.ContainsFunc(p.job.Ports, has) ||
-		slices.ContainsFunc(p.plan.Services, func(s Service) bool { return slices.ContainsFunc(s.Job.Ports, has) })
-}
-
-// portOf returns the port for c, without the number under which it is published.
-func (p part) portOf(c types.ServicePortConfig) api.Port {
-	port := api.Port{Target: int(c.Target), Protocol: cmp.Or(c.Protocol, "tcp"), Mode: api.PortIngress}
-	if !slices.Contains(anyAddress, c.HostIP) {
-		port.HostIP = c.HostIP
-	}
-	canBeIngress := api.CheckIngressIP(port.HostIP) == nil && port.Protocol == "tcp" && p.job.Type == api.ServiceJob
-	if c.Mode == "host" || p.NetworkMode == "host" || !canBeIngress {
+	for _, address := range addresses {
+		port := api.Port{Target: int(c.Target), Published: published, Protocol: cmp.Or(c.Protocol, "tcp"), HostIP: address}
+		canBeIngress := api.CheckIngressIP(address) == nil && port.Protocol == "tcp" && p.job.Type == api.ServiceJob
 		port.Mode = "host"
+		if canBeIngress && c.Mode != "host" {
+			port.Mode = api.PortIngress
+		}
+		ports = append(ports, port)
 	}
-	return port
+	return ports
 }

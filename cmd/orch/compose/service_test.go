@@ -22,7 +22,7 @@ func TestServices(t *testing.T) {
 		"the network of the host": {"networks: [outside]", `{"host_namespaces":["network"]}`},
 		"a range with ports of the file": {`ports: ["8000-8009:80", "8000:8000"]`,
 			`{"ports":[{"mode":"ingress","protocol":"tcp","published":8001,"target":80},{"mode":"ingress","protocol":"tcp","published":8000,"target":8000}]}`},
-		"a port for two protocols": {`ports: ["53", "53/udp"]`,
+		"a port for two protocols": {`ports: ["53:53", "53:53/udp"]`,
 			`{"ports":[{"mode":"ingress","protocol":"tcp","published":53,"target":53},{"mode":"host","protocol":"udp","published":53,"target":53}]}`},
 		"what all containers have": {"runtime: runc\n    cgroup: private\n    isolation: default", `{}`},
 		"a template of Swarm":      {`hostname: "{{.Node.Hostname}}"`, `{}`},
@@ -47,7 +47,7 @@ func TestServices(t *testing.T) {
 		"no log":                    {`logging: {driver: none, options: {max-size: 4m}}`, `{"logging":{"driver":"none"}}`},
 		"a user of unset variables": {`user: "${USER_ID}:${GROUP_ID}"`, `{"user":":"}`},
 		"all addresses of IPv4 and IPv6": {`ports: ["0.0.0.0:80:80", "[::]:80:80"]`,
-			`{"ports":[{"mode":"ingress","protocol":"tcp","published":80,"target":80}]}`},
+			`{"ports":[{"host_ip":"0.0.0.0","mode":"ingress","protocol":"tcp","published":80,"target":80},{"host_ip":"::","mode":"ingress","protocol":"tcp","published":80,"target":80}]}`},
 		"no restarts":             {`restart: "no"`, `{"restart":{"attempts":3,"policy":"no"}}`},
 		"a GPU among the devices": {"devices: [nvidia.com/gpu=all]", `{"gpus":{"driver":"cdi","ids":["nvidia.com/gpu=all"]}}`},
 		"all GPUs":                {"gpus: all", `{"gpus":{"count":-1}}`},
@@ -120,10 +120,11 @@ func TestUDPPorts(t *testing.T) {
 		`ports: ["53:5353/udp", "54:54"]`:                            "[5353]",
 		`ports: ["514/udp"], expose: ["514/udp", "515/udp"]`:         "[514 515]",
 		`ports: ["514:1514/udp", {target: 514, protocol: udp}]`:      "[514 1514]",
+		`networks: [inner], ports: ["53:5353/udp"]`:                  "[5353]",
 		`network_mode: none, ports: ["514:514/udp"]`:                 "[]",
 		`deploy: {mode: global}, ports: ["127.0.0.1:8125:8125/udp"]`: "[8125]",
 	} {
-		plan := planOf(t, "services:\n  web: {image: x, "+service+"}\n")
+		plan := planOf(t, "services:\n  web: {image: x, "+service+"}\nnetworks: {inner: {internal: true}}\n")
 		if got := fmt.Sprint(plan.Services[0].Job.UDPPorts()); got != want || len(plan.Refused()) > 0 {
 			t.Errorf("%s: UDP ports %s (refused: %v), want %s", service, got, plan.Refused(), want)
 		}

@@ -33,6 +33,30 @@ func checkSizes(names ...string) error {
 	return nil
 }
 
+// hasMode reports whether the named file exists and has one of the bits of mode.
+func hasMode(name string, mode os.FileMode) bool {
+	info, err := os.Stat(name)
+	return err == nil && info.Mode()&mode != 0
+}
+
+// checkNoDevice refuses a device, which may have no end, in place of a file that compose-go reads by itself.
+func checkNoDevice(name string) error {
+	if name != os.DevNull && hasMode(name, os.ModeDevice) {
+		return fmt.Errorf("%s is a device, not a file", shorten(name))
+	}
+	return nil
+}
+
+// readNamed returns the content of a file, pipe or device, and fails if that is more than maxFile.
+func readNamed(name string) ([]byte, error) {
+	r, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	return readLimited(r, shorten(name))
+}
+
 // readLimited reads all of r, and fails if that is more than maxFile. Name is for the error.
 func readLimited(r io.Reader, name string) ([]byte, error) {
 	content, err := io.ReadAll(io.LimitReader(r, maxFile+1))
@@ -68,7 +92,7 @@ func (g *sizeChecker) Accept(path string) bool {
 	return err != nil
 }
 
-// Load fails if path names a file that is too large, also with its aliases expanded, and else returns path.
+// Load fails if path names a device, or a file that is too large, also with its aliases expanded, and else returns path.
 func (g *sizeChecker) Load(_ context.Context, path string) (string, error) {
 	for _, dir := range g.dirs {
 		name := path
@@ -76,6 +100,9 @@ func (g *sizeChecker) Load(_ context.Context, path string) (string, error) {
 			name = filepath.Join(dir, name)
 		}
 		if err := checkSizes(name); err != nil {
+			return "", err
+		}
+		if err := checkNoDevice(name); err != nil {
 			return "", err
 		}
 		if info, err := os.Stat(name); err != nil || info.IsDir() {
@@ -98,18 +125,3 @@ func (g *sizeChecker) Load(_ context.Context, path string) (string, error) {
 
 // Dir returns the directory of path.
 func (g *sizeChecker) Dir(path string) string { return filepath.Dir(path) }
-
-// feedStdin has os.Stdin yield content until restore is called, since compose-go takes the file "-" from nowhere else.
-func feedStdin(content []byte) (restore func(), err error) {
-	r, w, err := os.Pipe()
-	if err != nil {
-		return nil, err
-	}
-	go func() {
-		_, _ = w.Write(content) // fails only if nobody reads any more
-		_ = w.Close()
-	}()
-	stdin := os.Stdin
-	os.Stdin = r
-	return func() { os.Stdin = stdin; _ = r.Close() }, nil
-}

@@ -2,6 +2,7 @@ package compose
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -80,7 +81,7 @@ func (p *Project) readVariables(r io.Reader, name, format string, vars map[strin
 	}
 
 	before := len(p.Warnings)
-	err = f.parse(vars, lookup)
+	err = p.expansion.parse(f, vars, lookup)
 	p.concealValues(f, before)
 	return f.explain(err)
 }
@@ -101,11 +102,27 @@ func (p *Project) concealValues(f varFile, from int) {
 	}
 }
 
-// checkVariables warns of the form of a file that compose-go will read by itself, and fails if that is too large or cannot be parsed. It
-// leaves alone a pipe, which can be read only once, and a file that is missing.
-func (p *Project) checkVariables(name string) error {
+// checkVariables warns of the form of files that compose-go will read by itself, one after the other and with the variables of env. It
+// fails if one is too large, also when expanded, or cannot be parsed.
+func (p *Project) checkVariables(names []string, env types.Mapping) error {
+	vars := types.Mapping{}
+	lookup := func(name string) (string, bool) {
+		return cmp.Or(env[name], vars[name]), true // compose-go warns of variables that are not set
+	}
+
+	for _, name := range names {
+		if err := p.checkVarFile(name, vars, lookup); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkVarFile is checkVariables for one file, whose variables it adds to vars. It leaves alone a pipe, which can be read only once, and
+// a file that is missing.
+func (p *Project) checkVarFile(name string, vars map[string]string, lookup dotenv.LookupFn) error {
 	if !isRegular(name) {
-		return nil
+		return checkNoDevice(name)
 	}
 	content, err := readRegular(name)
 	if err != nil {
@@ -114,6 +131,9 @@ func (p *Project) checkVariables(name string) error {
 	f := varFile{name: name, content: content}
 	if f.readableAsIs() {
 		p.warnOfForm(f)
+		if err := p.expansion.parse(f, vars, lookup); errors.Is(err, errExpansion) {
+			return err
+		}
 		return nil
 	}
 	if decoded, err := text.Decode(f.content); err == nil {
@@ -241,10 +261,8 @@ func (p *Project) withDotEnv(o *cli.ProjectOptions) error {
 func (p *Project) readEnvFiles() error {
 	dotenv.RegisterFormat("raw", readRaw)
 	for _, spec := range p.containerSpecs() {
-		for _, name := range spec.LabelFiles {
-			if err := p.checkVariables(name); err != nil {
-				return err
-			}
+		if err := p.checkVariables(spec.LabelFiles, p.Environment); err != nil {
+			return err
 		}
 		for i, f := range spec.EnvFiles {
 			format := strings.TrimPrefix(f.Format, decodedFormat) // the schedules of a job share their list

@@ -21,7 +21,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/transport/p2p/p2ptest"
 )
 
-// withBothCiphers returns cfg with the transport of release 0.4.0, which is libp2p's own.
+// withBothCiphers returns cfg with libp2p's own transport, which offers two ciphers.
 func withBothCiphers(t *testing.T, cfg p2p.Config) p2p.Config {
 	cfg.Transport = func(_ transport.Upgrader, limits network.ResourceManager) transport.Transport {
 		muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: yamux.DefaultTransport}}
@@ -48,10 +48,10 @@ func TestChoiceOfCiphers(t *testing.T) {
 		from, to p2p.Config
 		want     protocol.ID
 	}{
-		"data":            {data, node, "/orch/noise-only/yamux/1"},
-		"data to 0.4.0":   {data, withBothCiphers(t, node), yamux.ID},
-		"data from 0.4.0": {withBothCiphers(t, data), node, yamux.ID},
-		"main":            {config(crypto.Ed25519), node, yamux.ID},
+		"data":                  {data, node, "/orch/noise-only/yamux/1"},
+		"data to two ciphers":   {data, withBothCiphers(t, node), yamux.ID},
+		"data from two ciphers": {withBothCiphers(t, data), node, yamux.ID},
+		"main":                  {config(crypto.Ed25519), node, yamux.ID},
 	} {
 		t.Run(name, func(t *testing.T) {
 			from, to := p2ptest.Open(t, c.from), p2ptest.Open(t, c.to)

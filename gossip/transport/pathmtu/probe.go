@@ -39,7 +39,7 @@ func proberOf(at netip.AddrPort) prober {
 			return err
 		}
 		go func() {
-			_, _ = io.ReadFull(c, padding) // a node of 0.4.0 hangs up, which shows at least that the first segment has arrived
+			_, _ = io.ReadFull(c, padding) // even a closed connection shows that the first segment has arrived
 			if ctx.Err() == nil {
 				answered()
 			}

@@ -52,32 +52,24 @@ func openRelayed(t *testing.T, h p2ptest.RelayHost, retired *atomic.Int64) *node
 }
 
 func TestRouteIsRemadeThroughTheSameRelay(t *testing.T) {
-	for release, retires := range map[string]bool{"0.4.0": false, "0.5.0": true} {
-		t.Run(release, func(t *testing.T) {
-			hosts := p2ptest.NewRelayHosts(t, 3)
-			var retired atomic.Int64
-			a, b, relay := openRelayed(t, hosts[0], &retired), openRelayed(t, hosts[1], &retired), hosts[2].Host
-			for _, n := range []*node{a, b} {
-				if !retires { // each takes the other for a node of 0.4.0
-					n.main.RemoveStreamHandler("/orch/links/retire/1")
-					n.DataHost().RemoveStreamHandler("/orch/links/retire/1")
-				}
-				p2ptest.Connect(t, n.main, relay)
-			}
-			route := peer.AddrInfo{ID: b.main.ID(), Addrs: []ma.Multiaddr{p2p.Via(relay.ID())}}
-			testkit.Must(t, p2p.Redial(t.Context(), a.main, route))
-			open, err := a.dial(t, b)
-			testkit.Must(t, err)
-
-			testkit.Must(t, a.main.Network().ClosePeer(b.main.ID()))
-			testkit.Must(t, p2p.Redial(t.Context(), a.main, route))
-			if got := retired.Load() > 0; got != retires {
-				t.Errorf("the data connection is retired: got %t, want %t", got, retires)
-			}
-			testkit.Must(t, ping(t, a, b))
-			testkit.Must(t, bounce(open))
-		})
+	hosts := p2ptest.NewRelayHosts(t, 3)
+	var retired atomic.Int64
+	a, b, relay := openRelayed(t, hosts[0], &retired), openRelayed(t, hosts[1], &retired), hosts[2].Host
+	for _, n := range []*node{a, b} {
+		p2ptest.Connect(t, n.main, relay)
 	}
+	route := peer.AddrInfo{ID: b.main.ID(), Addrs: []ma.Multiaddr{p2p.Via(relay.ID())}}
+	testkit.Must(t, p2p.Redial(t.Context(), a.main, route))
+	open, err := a.dial(t, b)
+	testkit.Must(t, err)
+
+	testkit.Must(t, a.main.Network().ClosePeer(b.main.ID()))
+	testkit.Must(t, p2p.Redial(t.Context(), a.main, route))
+	if retired.Load() == 0 {
+		t.Error("the data connection is still in use, want it retired")
+	}
+	testkit.Must(t, ping(t, a, b))
+	testkit.Must(t, bounce(open))
 }
 
 // A node gives up its data connection without a word, as when its router has forgotten that, and dials another.

@@ -3,8 +3,7 @@
 // A node asks another for a connection to one of its tasks with [Tunnel.Dial]. The other node connects to the task, and from then on
 // [JoinWatched] copies between the two ends. Each connection is a stream of libp2p, so it is encrypted, and needs no additional open port.
 //
-// Datagrams go over streams too, one session for each sender ([Tunnel.DialSession]). Each arrives whole, or not at
-// all. Nodes of version 0.2.0 refuse such streams.
+// Datagrams go over streams too, one session for each sender ([Tunnel.DialSession]). Each arrives whole, or not at all.
 //
 // # The data connection
 //

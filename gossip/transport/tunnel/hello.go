@@ -87,6 +87,9 @@ func (t *Tunnel) serveHello(_ context.Context, s *p2p.Stream) error {
 	if err == nil && !p2p.IsData(data) {
 		err = errors.New("not a data connection")
 	}
+	if err == nil && t.refuses(node) {
+		err = errors.New("one of the two nodes is excluded from the cluster")
+	}
 	if err != nil {
 		return s.Send(helloResponse{Error: err.Error()})
 	}
@@ -100,18 +103,21 @@ func (t *Tunnel) serveHello(_ context.Context, s *p2p.Stream) error {
 	return s.Send(helloResponse{})
 }
 
-// admit returns the node that has opened a stream on the data connection c, or false if the stream is not to be served. A clone closes c,
-// since that node takes it for the way to the original for as long as it is open.
+// admit returns the node that has opened a stream on the data connection c, or false if the stream is not to be served. It closes c if
+// the node is refused, since that node takes a clone for the original for as long as c is open.
 func (t *Tunnel) admit(c network.Conn) (peer.ID, bool) {
-	if t.cfg.IsClone != nil && t.cfg.IsClone() {
+	node, ok := c.RemotePeer(), true
+	if t.hostOf(c) != t.data {
+		t.mu.Lock()
+		node, ok = t.owners[c.RemotePeer()]
+		t.mu.Unlock()
+	}
+
+	if t.refuses(node) {
 		_ = c.Close()
 		return "", false
 	}
-	if t.hostOf(c) == t.data {
-		return c.RemotePeer(), true
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	node, ok := t.owners[c.RemotePeer()]
 	return node, ok
 }
+
+func (t *Tunnel) refuses(node peer.ID) bool { return t.cfg.Refuses != nil && t.cfg.Refuses(node) }

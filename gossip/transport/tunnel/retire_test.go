@@ -39,21 +39,12 @@ func bounce(c tunnel.Conn) error {
 }
 
 func TestRetire(t *testing.T) {
-	for name, tt := range map[string]struct{ otherDials, otherIsOfFourthRelease bool }{
-		"the old agent has dialled":   {false, false},
-		"the other node has dialled":  {true, false},
-		"a node of 0.4.0 was dialled": {false, true},
-		"a node of 0.4.0 has dialled": {true, true},
-	} {
+	for name, otherDials := range map[string]bool{"the old agent has dialled": false, "the other node has dialled": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			old, other := openNode(t, false), openNode(t, false)
-			if tt.otherIsOfFourthRelease {
-				other.main.RemoveStreamHandler("/orch/links/retire/1")
-				other.DataHost().RemoveStreamHandler("/orch/links/retire/1")
-			}
 			connect := func(n *node) {
-				if tt.otherDials {
+				if otherDials {
 					p2ptest.Connect(t, other.main, n.main)
 				} else {
 					p2ptest.Connect(t, n.main, other.main)
@@ -72,8 +63,8 @@ func TestRetire(t *testing.T) {
 			old.Retire(t.Context())
 
 			for _, c := range []tunnel.Conn{in, out} {
-				if err := bounce(c); (err != nil) != tt.otherIsOfFourthRelease {
-					t.Errorf("an open connection: got %v, want an error only with 0.4.0", err)
+				if err := bounce(c); err != nil {
+					t.Errorf("an open connection: got %v, want no error", err)
 				}
 			}
 			testkit.Must(t, ping(t, other, next))

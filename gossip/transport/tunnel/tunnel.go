@@ -32,7 +32,7 @@ const (
 // Limits of concurrent proxied connections, in each direction.
 const (
 	maxToNode  = 4000  // to one node; fewer than maxPerNode, since that node learns a little later that one has ended
-	maxPerNode = 4096  // from one node; nodes of earlier releases would not accept more
+	maxPerNode = 4096  // from one node; both ends apply this limit
 	maxTotal   = 16384 // from all nodes
 	maxRefused = 1024  // streams above these limits on which a refusal is being sent
 )
@@ -41,7 +41,7 @@ const (
 // them.
 const MaxSessions = 4096
 
-// Config configures a Tunnel. All fields but OnRetire and IsClone are needed.
+// Config configures a Tunnel. All fields but OnRetire and Refuses are needed.
 type Config struct {
 	Host host.Host // the node's main host
 
@@ -64,8 +64,8 @@ type Config struct {
 	// make new ones. It must not block.
 	OnRetire func(node peer.ID)
 
-	// IsClone reports whether this agent has turned out to be a clone of its node.
-	IsClone func() bool
+	// Refuses reports whether this agent must carry no data for a node, as when the agent has turned out to be a clone.
+	Refuses func(node peer.ID) bool
 
 	Log logrus.FieldLogger
 }

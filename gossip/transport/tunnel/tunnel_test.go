@@ -60,7 +60,7 @@ func (n *node) open(t testing.TB) {
 	t.Helper()
 	l, err := tunnel.Open(tunnel.Config{
 		Host: n.main, Data: p2p.Config{Network: secret(), Limits: p2ptest.Limits(t)}, Accept: n.accept,
-		MaxAccepted: cmp.Or(n.most, 1<<20), IsClone: n.clone.Load, Log: testkit.Quiet(),
+		MaxAccepted: cmp.Or(n.most, 1<<20), Refuses: func(peer.ID) bool { return n.clone.Load() }, Log: testkit.Quiet(),
 	})
 	testkit.Must(t, err)
 	n.Tunnel = l

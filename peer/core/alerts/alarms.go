@@ -38,6 +38,7 @@ const (
 	CauseNotReady
 	CauseOtherSecret
 	CauseQuarantine
+	CauseRemoved
 	CauseService
 	CauseSnap
 	CauseTableFull
@@ -66,6 +67,7 @@ var namesByCause = [causes]Names{
 	CauseNotReady:    {api.AlertNodeNotReady, "not_ready", "", ""},
 	CauseOtherSecret: {api.AlertOtherSecret, "other_secret", "", ""},
 	CauseQuarantine:  {api.AlertJobsSetAside, "set_aside", api.EventAlarmSetAside, ""},
+	CauseRemoved:     {api.AlertNodeNotReady, api.AlarmRemoved, "", ""},
 	CauseService: {api.AlertConnectionsRefused, "", api.EventAlarmService,
 		"service SUBJECT has had no refused connections for " + refusalLasts.String()},
 	CauseSnap: {api.AlertDockerSnap, api.AlarmSnap, api.EventAlarmDriver,

@@ -110,7 +110,7 @@ func (l LocalObservations) hostAlarms(w *world.World) (out []Alarm) {
 // conflict, jobs are unreadable, or the cluster secret differs.
 func (l LocalObservations) membershipAlarms(w *world.World) (out []Alarm) {
 	node := "node " + w.NodeName
-	if w.NotReady != nil {
+	if w.NotReady != nil && !w.NotReady.Is(reason.WasRemoved) { // a removal has its own alarm
 		out = append(out, Alarm{Cause: CauseNotReady, Detail: node + " is not ready: " + w.NotReady.String()})
 	}
 

@@ -44,6 +44,10 @@ func TestEachAlarmHasAnAlert(t *testing.T) {
 			n.w.NotReady = reason.New(reason.NotSyncedYet)
 			n.State = world.StateStarting
 		}},
+		alerts.CauseRemoved: {5 * time.Minute, func(n *node) {
+			n.w.NotReady = reason.New(reason.WasRemoved)
+			n.State = world.StateStarting
+		}},
 		alerts.CauseQuarantine: {0, func(n *node) {
 			n.local.Quarantined = 1
 			n.report = append(n.report, alerts.JobsSetAside([]string{"old"}))

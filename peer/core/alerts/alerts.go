@@ -30,7 +30,7 @@ import (
 type Input struct {
 	World *world.World
 	// Reports holds the latest conditions of each node, including this one. An unreachable node keeps its last report. A node that has
-	// never reported, for example because it runs an earlier release, has no entry.
+	// never reported has no entry.
 	Reports map[api.NodeID][]Condition
 	// Domains holds the status of each site. Its reasons cover only problems with certificates and access rules.
 	Domains []api.DomainStatus

@@ -23,7 +23,7 @@ func MayHaveLeftData(w *world.World) bool {
 		return true
 	}
 
-	// Versions up to 0.6.0 record no stranded volumes when they reclaim a task.
+	// A task that 0.6.0 or earlier has reclaimed has no record of its stranded volumes.
 	for tasks := range w.Index.Slots.Values() {
 		for _, task := range tasks {
 			if mayBeReclaimed(task, w.Self) {

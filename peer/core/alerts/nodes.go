@@ -25,6 +25,7 @@ const (
 func nodeAlerts(in Input, unreachable blockedWorkByNode) []api.Alert {
 	w := in.World
 	out := slices.Concat(unreachable.alerts(w), cutOffAlerts(in), pathMTUAlerts(in), mixedVersionAlerts(in), conflictAlerts(in))
+	out = append(out, openClusterAlerts(w)...)
 	for _, node := range w.Nodes {
 		if !node.IsMember() {
 			continue
@@ -60,6 +61,18 @@ func clusterAlert(kind api.AlertKind, since time.Time, message *reason.Reason, p
 	}
 }
 
+// openClusterAlerts returns an alert if the cluster is open only because that was the default when it was created.
+func openClusterAlerts(w *world.World) []api.Alert {
+	// A node that is not ready may not have received the setting yet.
+	if w.NotReady != nil || w.Index.Isolation.IsStored() {
+		return nil
+	}
+
+	alert := clusterAlert(api.AlertClusterOpen, time.Time{}, reason.New(reason.ClusterOpen))
+	alert.Command = reason.ShowIsolation
+	return []api.Alert{alert}
+}
+
 // nodeArgument returns the command-line argument that identifies the node in a suggested command. This is the node's name, or its short id
 // if the name is ambiguous or not usable as an argument.
 func nodeArgument(w *world.World, node *world.Node) string {
@@ -75,8 +88,7 @@ func nodeArgument(w *world.World, node *world.Node) string {
 	return name
 }
 
-// gossipAlerts returns the alerts that follow from the status that the node publishes through gossip. They also work for
-// nodes whose version of orch is too old to send fault reports.
+// gossipAlerts returns the alerts that follow from the status that the node publishes through gossip. They need no report from the node.
 func gossipAlerts(w *world.World, node *world.Node, alarms []Alarm) (out []api.Alert) {
 	name := w.NameOf(node.ID)
 	for _, alarm := range alarms {

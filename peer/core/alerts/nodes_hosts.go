@@ -26,8 +26,7 @@ func noNetworkEvents(w *world.World) (out []Event) {
 
 // ExceedsCapacity returns the condition to report if this node's tasks reserve more than its capacity, or nil. That happens when an agent
 // starts with less capacity than its predecessor had.
-func ExceedsCapacity(w *world.World, capacity api.Resources) []Condition {
-	reserved := w.Index.Reserved[w.Self].Resources
+func ExceedsCapacity(reserved, capacity api.Resources) []Condition {
 	switch {
 	case reserved.Memory > capacity.Memory:
 		return []Condition{{Fact: OverCapacity{reserved.Memory.String() + " of memory", capacity.Memory.String()}}}

@@ -37,6 +37,7 @@ func newHomes(names ...string) *homes {
 		nodes: map[api.NodeID]*world.Node{}, reports: map[api.NodeID][]alerts.Condition{},
 	}
 	h.index = index.New("a", h.now, nil, testkit.Quiet())
+	h.index.Isolation = record.Isolation{Isolated: true, IsDefault: true, Stamp: gossip.Stamp{Major: 1}}
 	for _, name := range names {
 		h.join(name)
 	}

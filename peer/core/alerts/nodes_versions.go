@@ -1,12 +1,14 @@
 package alerts
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -73,8 +75,11 @@ func mixedVersionAlerts(in Input) []api.Alert {
 
 // formatVersions lists each version with the nodes that run it.
 func formatVersions(nodesByVersion map[string][]string) string {
+	// Builds of one release differ only in their commits.
+	order := func(a, b string) int { return cmp.Or(wire.CompareVersions(a, b), strings.Compare(a, b)) }
+
 	var parts []string
-	for _, version := range slices.Sorted(maps.Keys(nodesByVersion)) {
+	for _, version := range slices.SortedFunc(maps.Keys(nodesByVersion), order) {
 		nodes := slices.Sorted(slices.Values(nodesByVersion[version]))
 		parts = append(parts, version+" on "+reason.List(nodes).String())
 	}

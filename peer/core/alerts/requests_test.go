@@ -16,9 +16,6 @@ import (
 // newShop returns a node on which the job app serves shop.lan.
 func newShop(t *testing.T) *nodetest.Watched {
 	c := nodetest.NewWatched(t, 0)
-	for _, m := range c.Others {
-		m.Tags["r"] = "4"
-	}
 	c.Pass(1)
 	c.AddApp(func(j *api.Job) { j.Domains = []api.Domain{{Name: "shop.lan"}} })
 	c.AcceptApp()
@@ -95,9 +92,6 @@ func TestAlertOfATaskThatRespondsWithErrors(t *testing.T) {
 
 func TestAlertOfAFailingOutsideServer(t *testing.T) {
 	c := nodetest.NewWatched(t, 0)
-	for _, m := range c.Others {
-		m.Tags["r"] = "5"
-	}
 	c.Pass(1)
 	c.AddApp(func(j *api.Job) {
 		j.Replicas = 0

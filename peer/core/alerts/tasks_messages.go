@@ -62,6 +62,9 @@ func describeUnavailableTask(in Input, job *record.Job, task *record.Assignment)
 		if fault := w.Node(task.Owner()).Fault; fault.IsOutsideEngine() {
 			return reason.New(reason.TaskOnFaultyNode, slot, fault.Subject(), node), listTasks
 		}
+		if why := w.Node(task.Owner()).WhyCannotFilter(job.Spec.Driver); why != "" {
+			return reason.New(reason.TaskOnUnfilteredNode, slot, node, why), listTasks
+		}
 		return reason.New(reason.TaskEngineUnresponsive, slot, node), listTasks
 	}
 

@@ -112,7 +112,8 @@ func TestFailoverIsAnnounced(t *testing.T) {
 	c.Pass(30 * time.Second)
 	const coming = "after 2m0s, the task fails over to the node with the newest copy"
 	c.Says(c.Wants("while the node may come back", "task_unserved/db"), coming, "orch ps --all --no-trunc db")
-	c.Says(alerts.List(alerts.Input{World: c.World(c.Now)})[0], "has 1 task (db), which will fail over to a copy", "orch ps -f node=n1")
+	ofNodes := slices.DeleteFunc(alerts.List(alerts.Input{World: c.World(c.Now)}), func(a api.Alert) bool { return a.Node == "" })
+	c.Says(ofNodes[0], "has 1 task (db), which will fail over to a copy", "orch ps -f node=n1")
 	got := status.Task(c.World(c.Now), c.Table.Job("db"), k)
 	if !strings.Contains(got.Reason, coming) || !strings.Contains(got.Unknown, coming) {
 		t.Errorf("the task says %q and %q, want %q in both", got.Reason, got.Unknown, coming)
@@ -121,9 +122,6 @@ func TestFailoverIsAnnounced(t *testing.T) {
 
 func TestAlertOfADomainThatLeadsNowhere(t *testing.T) {
 	c := nodetest.NewWatched(t, 0)
-	for _, m := range c.Others {
-		m.Tags["r"] = "4"
-	}
 	c.Pass(1)
 	c.AddApp(func(j *api.Job) {
 		j.Domains = []api.Domain{{Name: "www.lan", Redirect: "shop.lan"}, {Name: "shop.lan"}, {Name: "shop.lan", Path: "/api", Port: 3000}}

@@ -31,9 +31,6 @@ func TestAlertOfAnUpdateWithoutRoom(t *testing.T) {
 
 func TestAlertOfForgottenCanaries(t *testing.T) {
 	c := nodetest.NewWatched(t, 0)
-	for _, m := range c.Others {
-		m.Tags["r"] = "5"
-	}
 	c.Pass(1)
 	c.AddApp(func(*api.Job) {})
 	c.AcceptApp()

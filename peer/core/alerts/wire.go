@@ -17,7 +17,7 @@ type Encoded struct {
 	Kind    api.AlertKind `json:"kind"`
 	Subject string        `json:"subject,omitempty"` // distinguishes a node's facts of the same kind
 	Detail  string        `json:"detail,omitempty"`
-	Cause   string        `json:"cause,omitempty"` // releases before 0.6.0 ignore it
+	Cause   string        `json:"cause,omitempty"`
 }
 
 // causeStuck marks a [Crash] in which a stuck agent terminated itself.

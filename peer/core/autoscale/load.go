@@ -20,7 +20,7 @@ type Reading struct {
 	Age       time.Duration `json:"age"`
 	CPU       time.Duration `json:"cpu"`
 
-	// These fields cover only the connections that orch forwards. Nodes up to 0.7.0 omit them.
+	// These fields cover only the connections that orch forwards.
 	HasClients bool `json:"clients,omitempty"` // the container has connections, or has just had some
 	HasBacklog bool `json:"backlog,omitempty"` // several of them are waiting for a response
 }

@@ -13,6 +13,14 @@ import (
 // with another job. A conflict that exists already, as after a partition, does not block writes.
 func (e *Editor) checkCombinations(old, next *record.Job) error {
 	spec := &next.Spec
+
+	// A restart, a rollback or a restore sends no spec, but can also bring back a project or make a network internal.
+	if next.ShouldRun() && next.Rollback == nil {
+		if err := e.checkIsolation(spec); err != nil {
+			return err
+		}
+	}
+
 	mayConflict := spec.Apart != "" || !spec.Autoscale.IsZero() || spec.NetworkOf() != ""
 	if !mayConflict || next.Removed || next.Rollback != nil {
 		return nil

@@ -36,10 +36,6 @@ func TestWhoMayHaveADomain(t *testing.T) {
 	}
 	put := func(j api.Job) change.Change { return change.Replace(j, api.WriteOptions{}) }
 	const fine = "<nil>"
-	tries(put(job("shop", "shop", "shop.lan", 0)), "runs an older version of orch")
-	for _, m := range c.Others {
-		m.Tags["r"] = "4"
-	}
 	c.Pass(1)
 	tries(put(job("proxy", "", "", 443)), fine)
 	tries(put(job("shop", "shop", "shop.lan", 0)), "port 443 on all nodes, which is in use by proxy")

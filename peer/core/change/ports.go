@@ -1,18 +1,120 @@
 package change
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
+// preparePorts checks and completes the ports of a spec that a client has sent. The old spec is nil for a new job.
+func (e *Editor) preparePorts(spec, old *api.Job, now time.Time) error {
+	if slices.ContainsFunc(spec.Ports, isIngressOnAllAddresses) && e.hasOldMember(now) {
+		spec.Ports = withoutIngressWildcards(spec.Ports)
+	}
+	if len(spec.Ports) == 0 {
+		return nil
+	}
+
+	var markers []api.Job // the other jobs that restrict the ports of some network
+	for name, job := range e.Index.Jobs.All() {
+		restricts := job.Spec.Labels[api.LabelInternalNetworks] != "" || job.Spec.Labels[api.LabelHostBindings] != ""
+		if restricts && !job.Removed && name != spec.Name {
+			markers = append(markers, job.Spec)
+		}
+	}
+	if err := checkInternalPorts(spec, old, markers); err != nil {
+		return err
+	}
+	return bindPorts(spec, markers)
+}
+
+// bindPorts gives the address of a job's network to its ports that have none. It skips the services of a Compose project, whose deploy
+// has done that with more knowledge of their networks.
+func bindPorts(spec *api.Job, markers []api.Job) error {
+	isComposeService := spec.Labels[api.LabelOrigin] != "" && spec.Labels[api.LabelOneOff] == ""
+	if isComposeService || spec.Driver == "process" || slices.Contains(spec.HostNamespaces, "network") {
+		return nil
+	}
+	network, address := hostBindingOf(spec, append(markers, *spec))
+	if address == "" {
+		return nil
+	}
+
+	spec.Ports = slices.Clone(spec.Ports)
+	for i := range spec.Ports {
+		port := &spec.Ports[i]
+		port.HostIP = cmp.Or(port.HostIP, address)
+		if port.Ingress() && api.CheckIngressIP(port.HostIP) != nil {
+			return api.Errorf(api.Invalid, "job %s cannot open port %d on every node: network %s restricts ports to %s",
+				spec.Name, port.Published, network, address).
+				WithHint("publish the port in host mode, or give it an address such as 0.0.0.0")
+		}
+	}
+	return nil
+}
+
+// hostBindingOf returns the first of a job's networks that is not internal, as Docker chooses it, and the address to which the markers
+// restrict its ports, or "".
+func hostBindingOf(spec *api.Job, markers []api.Job) (network, address string) {
+	for _, network := range slices.Sorted(slices.Values(spec.Networks())) {
+		if slices.ContainsFunc(markers, func(job api.Job) bool { return slices.Contains(job.InternalNetworks(), network) }) {
+			continue
+		}
+		return network, api.HostBindingOf(network, markers)
+	}
+	return "", ""
+}
+
+func isIngressOnAllAddresses(port api.Port) bool { return port.Ingress() && port.OnAllAddresses() }
+
+// hasOldMember reports whether some member is known to run 0.9.0.
+func (e *Editor) hasOldMember(now time.Time) bool {
+	for _, node := range e.World(now).Nodes {
+		if node.IsMember() && node.OldProtocol {
+			return true
+		}
+	}
+	return false
+}
+
+// withoutIngressWildcards returns the ports as 0.9.0 stores them. Its nodes cannot read a job with an ingress port on 0.0.0.0 or ::, so
+// such a port gets the node's default address, and one port stands for both families.
+func withoutIngressWildcards(ports []api.Port) (readable []api.Port) {
+	for _, port := range ports {
+		if isIngressOnAllAddresses(port) {
+			port.HostIP = ""
+		}
+		if !slices.ContainsFunc(readable, port.Collides) {
+			readable = append(readable, port)
+		}
+	}
+	return readable
+}
+
+// checkInternalPorts refuses to publish a port of a job that has only internal networks, which Docker would keep closed. A job that
+// already has such a port can still be changed in other ways.
+func checkInternalPorts(spec, old *api.Job, markers []api.Job) error {
+	if old != nil && slices.Equal(old.Networks(), spec.Networks()) && slices.Equal(old.InternalNetworks(), spec.InternalNetworks()) {
+		isNew := func(port api.Port) bool { return !slices.Contains(old.Ports, port) }
+		if !slices.ContainsFunc(spec.Ports, isNew) {
+			return nil
+		}
+	}
+	if !spec.HasOnlyInternalNetworks(markers) {
+		return nil
+	}
+	return api.Errorf(api.Invalid, "job %s cannot publish ports: all its networks are internal", spec.Name).
+		WithHint("add a network that is not internal, or remove the ports")
+}
+
 // checkPorts returns a PortTaken error if the write adds a port that orch itself uses, or an ingress port of another
 // running job.
 //
-// Two jobs can still get the same ingress port during a partition, or through an older node. [record.IngressOwners]
-// resolves such conflicts.
+// Two jobs can still get the same ingress port during a partition. [record.IngressOwners] resolves such conflicts.
 func (e *Editor) checkPorts(old, next *record.Job) error {
 	if next.Removed {
 		return nil

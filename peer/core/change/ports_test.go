@@ -1,6 +1,8 @@
 package change_test
 
 import (
+	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 func withIngress(ports ...int) func(*api.Job) {
@@ -71,5 +74,106 @@ func TestRollBackLeavesAPortWithItsHolder(t *testing.T) {
 		got.Rollback.Why != "it failed; port 443 stays with proxy" {
 		t.Errorf("wiki has gone back to %q with the ports %v, since %q; want its earlier form with only port 80",
 			got.Spec.Command, got.Spec.Ports, got.Rollback.Why)
+	}
+}
+
+func TestOnlyInternalNetworksPublishNothing(t *testing.T) {
+	s, o := nodetest.NewServiceNode(t, time.Now()), api.WriteOptions{}
+	on := func(project, networks, internal string, ports ...int) func(*api.Job) {
+		return func(j *api.Job) {
+			j.Labels = map[string]string{api.LabelProject: project, api.LabelNetworks: networks, api.LabelInternalNetworks: internal}
+			withIngress(ports...)(j)
+		}
+	}
+	base := s.AddJob("db", "", on("shop", "back", "back")).Spec
+	s.AddJob("open", "", on("blog", "front", "", 80))
+	s.AddJob("earlier", "", on("wiki", "inner", "", 81)).Spec.SetInternalNetworks([]string{"inner"}) // as 0.9.0 has stored it
+	deployed := func(j *api.Job) {
+		on("shop", "back", "", 90)(j)
+		j.Labels[api.LabelOrigin] = "n1:/srv/shop"
+	}
+
+	for what, tt := range map[string]struct {
+		job     string
+		edit    func(*api.Job)
+		refused bool
+	}{
+		"its own mark":                  {"new", on("blog", "own", "own", 90), true},
+		"the mark of another project":   {"new", on("blog", "back", "", 90), true},
+		"the mark of its project":       {"new", on("shop", "back", "", 90), true},
+		"a mark that a deploy removes":  {"new", deployed, false},
+		"a second network":              {"new", on("blog", "back,front", "", 90), false},
+		"no port":                       {"new", on("blog", "back", ""), false},
+		"a job becomes internal":        {"open", on("blog", "front", "front", 80), true},
+		"an earlier job keeps its port": {"earlier", on("wiki", "inner", "inner", 81), false},
+		"an earlier job gains a port":   {"earlier", on("wiki", "inner", "inner", 81, 90), true},
+	} {
+		spec := base
+		spec.Name = tt.job
+		tt.edit(&spec)
+		_, err := s.Editor().Next(change.Replace(spec, o), s.Now)
+		if (err != nil) != tt.refused || err != nil && !strings.Contains(err.Error(), "all its networks are internal") {
+			t.Errorf("%s: got %v, want a refusal: %v", what, err, tt.refused)
+		}
+	}
+}
+
+func TestPortsGetTheAddressOfTheirNetwork(t *testing.T) {
+	s := nodetest.NewServiceNode(t, time.Now())
+	base := s.AddJob("db", "", func(j *api.Job) {
+		j.Labels = map[string]string{
+			api.LabelNetworks: "inner,lan,local", api.LabelInternalNetworks: "inner", api.LabelHostBindings: "lan=192.0.2.7,local=127.0.0.1",
+		}
+	}).Spec
+
+	const refused = "refused"
+	for _, tt := range []struct{ networks, labels, mode, address, want string }{
+		{"local", "", api.PortIngress, "", "127.0.0.1"},
+		{"local", "", "host", "0.0.0.0", "0.0.0.0"},
+		{"local,inner", "", "host", "", "127.0.0.1"},
+		{"local,front", "", "host", "", ""},
+		{"lan", "", "host", "", "192.0.2.7"},
+		{"lan", "", api.PortIngress, "", refused},
+		{"local", api.LabelOrigin, "host", "", ""},
+		{"local", api.LabelOrigin + " " + api.LabelOneOff, "host", "", "127.0.0.1"},
+	} {
+		spec := base
+		spec.Name, spec.Labels = "new", map[string]string{api.LabelNetworks: tt.networks}
+		for _, label := range strings.Fields(tt.labels) {
+			spec.Labels[label] = "x"
+		}
+		spec.Ports = []api.Port{{Target: 80, Published: 90, Protocol: "tcp", Mode: tt.mode, HostIP: tt.address}}
+
+		got := refused
+		next, err := s.Editor().Next(change.Create(spec, api.WriteOptions{}), s.Now)
+		if err == nil {
+			got = next.Spec.Ports[0].HostIP
+		}
+		if got != tt.want {
+			t.Errorf("%+v: got %q (%v), want %q", tt, got, err, tt.want)
+		}
+	}
+}
+
+func TestOldNodesCanReadIngressPorts(t *testing.T) {
+	s := nodetest.NewServiceNode(t, time.Now())
+	spec := s.AddJob("site", "", nil).Spec
+	withIngress(80, 80)(&spec)
+	spec.Ports[0].HostIP, spec.Ports[1].HostIP = "0.0.0.0", "::"
+
+	for isOld, want := range map[bool]string{false: "[{80 80 tcp ingress 0.0.0.0} {80 80 tcp ingress ::}]", true: "[{80 80 tcp ingress}]"} {
+		w := s.World(s.Now)
+		w.Nodes = maps.Clone(w.Nodes)
+		w.Nodes["b"] = &world.Node{ID: "b", Member: true, OldProtocol: isOld}
+		editor := s.Editor()
+		editor.World = func(time.Time) *world.World { return w }
+
+		next, err := editor.Next(change.Replace(spec, api.WriteOptions{}), s.Now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(next.Spec.Ports); got != want {
+			t.Errorf("beside an old node (%v): got %s, want %s", isOld, got, want)
+		}
 	}
 }

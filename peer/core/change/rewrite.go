@@ -6,6 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/domains"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -56,6 +57,11 @@ func rollBack(request action.RollBack) Change {
 		next := e.nextVersionOf(old, now)
 		next.Spec = previousWithGuards(old)
 		next.Previous = old.PublicSpec()
+
+		// The earlier domains can open a path through another job. The rollback must neither do that nor be refused.
+		if e.checkGuardsKept(old, next) != nil {
+			next.Spec = domains.WithDomainsOf(next.Spec, old.Spec)
+		}
 
 		droppedPortsNote := e.Index.DropTakenPorts(old, next)
 		next.Rollback = &record.Rollback{

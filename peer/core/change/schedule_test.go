@@ -60,7 +60,7 @@ func TestSevenIsSunday(t *testing.T) {
 	}
 }
 
-// TestRangesWrapAround wants each schedule stored as nodes of earlier releases parse it, in a format that they read.
+// TestRangesWrapAround wants each schedule stored in the form that package cron parses.
 func TestRangesWrapAround(t *testing.T) {
 	s := nodetest.New(t)
 	for schedule, want := range map[string]string{
@@ -79,8 +79,8 @@ func TestRangesWrapAround(t *testing.T) {
 		j.Type = api.BatchJob
 		j.Schedule = schedule
 		next, err := s.Editor().Next(change.Create(j, api.WriteOptions{}), s.Now)
-		if err != nil || next.Spec.Schedule != want || next.Format != api.FormatThree {
-			t.Errorf("%s: got %+v, %v; want it stored as %s in format 3", schedule, next, err, want)
+		if err != nil || next.Spec.Schedule != want {
+			t.Errorf("%s: got %+v, %v; want it stored as %s", schedule, next, err, want)
 		}
 	}
 }

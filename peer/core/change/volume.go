@@ -90,8 +90,8 @@ func (e *Editor) volumeMismatch(mount api.Volume, oldMount *api.Volume, name str
 	return ""
 }
 
-// volumeSettings returns the driver and options of an existing volume, if they are known. Records written by older nodes
-// lack them, so the job's old mount, which may be nil, is used instead.
+// volumeSettings returns the driver and options of an existing volume, if they are known. Records that earlier releases have stored lack
+// them, so the job's old mount, which may be nil, is used instead.
 func volumeSettings(volume *record.Volume, oldMount *api.Volume) (settings api.Volume, known bool) {
 	if volume.Driver != "" {
 		return api.Volume{Driver: volume.Driver, Options: volume.Options}, true

@@ -38,7 +38,7 @@ func TestAVolumeThatExistsIsNotChanged(t *testing.T) {
 		v := nodetest.NewVolumeNode(t)
 		spec := v.Table.Job("db").Spec
 		spec.Volumes = []api.Volume{nodetest.CIFS("10.0.0.1", "hush")}
-		r, err := nodetest.NextRecord(v.Core, change.Replace(spec, api.WriteOptions{Format: api.FormatThree}), v.Now)
+		r, err := nodetest.NextRecord(v.Core, change.Replace(spec, api.WriteOptions{}), v.Now)
 		if err != nil {
 			t.Fatal(err) // nobody has made the volume yet
 		}
@@ -47,7 +47,7 @@ func TestAVolumeThatExistsIsNotChanged(t *testing.T) {
 			Value: []byte(
 				`{"node":"b","made":7,"shared":true,"driver":"local","options":{"type":"cifs","device":"//nas/db","o":"addr=10.0.0.1,username=me,password=hush"}}`)})
 		spec.Volumes = []api.Volume{tt.next}
-		ch := change.Replace(spec, api.WriteOptions{Format: api.FormatThree})
+		ch := change.Replace(spec, api.WriteOptions{})
 		if tt.fresh {
 			spec.Name = "db2"
 			ch = change.Create(spec, api.WriteOptions{})

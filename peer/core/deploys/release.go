@@ -110,7 +110,7 @@ func (e *Edit) changesSince(release *record.ProjectRelease, jobName string) []st
 func (e *Edit) needsBaseline(request api.ReleaseBegin) bool {
 	newest := e.newest()
 	if newest == nil {
-		// The jobs may have been deployed by orch 0.4.0, which kept no releases.
+		// The jobs may have been deployed by orch 0.4.0 or earlier, which stored no releases.
 		return true
 	}
 	return newest == e.lastSuccessful() && e.changedByHand(request)

@@ -2,7 +2,6 @@ package domains_test
 
 import (
 	"fmt"
-	"net/netip"
 	"strings"
 	"testing"
 
@@ -17,7 +16,8 @@ func TestAnotherJobUndercutsNoGuard(t *testing.T) {
 		{"a.lan,auth=u", "a.lan/api,allow=private", "a.lan/api,allow=private,auth=u"},
 		{"a.lan,auth=u", "a.lan/api,auth=own", "a.lan/api,auth=own"},
 		{"a.lan,auth=u", "a.lan/api,allow=all", "a.lan/api,allow=all"},
-		{"a.lan,auth=u a.lan/pub", "a.lan/pub/img", "a.lan/pub/img"},
+		{"a.lan,auth=u a.lan/pub", "a.lan/pub/img", "a.lan/pub/img,auth=u"},
+		{"a.lan,auth=u a.lan/pub,allow=all", "a.lan/pub/img", "a.lan/pub/img"},
 		{"a.lan/admin,auth=u", "a.lan", "a.lan"},
 	} {
 		for _, stopped := range []bool{false, true} {
@@ -104,7 +104,6 @@ func TestWarningOfAWayAroundAGuard(t *testing.T) {
 		"a.lan/admin,auth=u b.lan:3000": "b.lan/admin exposes path /admin of job web without the access rules of a.lan/admin",
 
 		"a.lan,auth=u b.lan/x":                           "b.lan/x exposes path /x of job web without the access rules of a.lan/x",
-		"a.lan,auth=u a.lan/hook,strip":                  "a.lan/hook exposes path / of job web without the access rules of a.lan",
 		"a.lan/admin,strip,auth=u a.lan":                 "a.lan exposes path / of job web without the access rules of a.lan/admin",
 		"a.lan,auth=u,allow=private b.lan,allow=private": "b.lan exposes path / of job web without the access rules of a.lan",
 		"a.lan,auth=u,to=http://nas b.lan,to=http://nas": "b.lan exposes path / of job web without the access rules of a.lan",
@@ -113,7 +112,8 @@ func TestWarningOfAWayAroundAGuard(t *testing.T) {
 		"a.lan/admin,auth=u a.lan/api:81,strip":        "",
 		"a.lan/admin,auth=u a.lan b.lan/administer":    "",
 		"a.lan/admin,auth=u b.lan b.lan/admin,auth=u":  "",
-		"a.lan,auth=u a.lan/hook b.lan/hook":           "",
+		"a.lan,auth=u a.lan/hook,strip":                "",
+		"a.lan,auth=u a.lan/hook,allow=all b.lan/hook": "",
 		"a.lan,auth=u b.lan,allow=private":             "",
 		"a.lan,auth=u b.lan,redirect=a.lan":            "",
 		"a.lan,auth=u b.lan,to=http://nas":             "",
@@ -139,32 +139,40 @@ func TestWarningOfAWayAroundAGuard(t *testing.T) {
 	}
 }
 
-func TestWarnings(t *testing.T) {
-	const public, private = "192.0.2.1:1", "100.64.0.1:1"
-	for _, tt := range []struct {
-		domain, address, portOn string
-		format                  int
-		want                    string
-	}{
-		{"a.lan", public, "", 5, "add allow=private"},
-		{"nas,http", public, "", 5, "add allow=private"},
-		{"a.lan", private, "", 4, "[]"},
-		{"a.lan,allow=all", public, "", 5, "[]"},
-		{shop, public, "", 5, "[]"},
-		{"a.lan,auth=u", public, "127.0.0.1", 5, "[]"},
-		{"a.lan,auth=u", private, "", 5, "also publishes port 8080"},
-		{"a.lan,auth=u", private, "127.0.0.1", 4, "older version of orch"},
-	} {
+func TestWarningOfAPublishedPort(t *testing.T) {
+	for portOn, want := range map[string]string{"127.0.0.1": "[]", "": "also publishes port 8080"} {
 		c := newCluster(t)
-		n := c.nodes["b"]
-		n.Member, n.ReadsFormat = true, tt.format
-		n.Address = netip.MustParseAddrPort(tt.address)
-		c.nodes["a"].ReadsFormat, c.nodes["c"].ReadsFormat = api.FormatFive, api.FormatFive
-		c.job("web", "", tt.domain).Spec.Ports = []api.Port{{Published: 8080, HostIP: tt.portOn}}
+		c.job("web", "", "a.lan,auth=u").Spec.Ports = []api.Port{{Published: 8080, HostIP: portOn}}
 		w := c.world("a")
 		w.AssignmentOf = listeningOn("")
-		if got := fmt.Sprint(domains.ExposureOf(w).Warnings(domains.Sites(w)[0])); !strings.Contains(got, tt.want) {
-			t.Errorf("%+v: got %s", tt, got)
+		if got := fmt.Sprint(domains.ExposureOf(w).Warnings(domains.Sites(w)[0])); !strings.Contains(got, want) {
+			t.Errorf("port on %q: got %s, want %q", portOn, got, want)
+		}
+	}
+}
+
+func TestRulesWithinOneJob(t *testing.T) {
+	for texts, want := range map[string]string{ // of the last path
+		"a.lan,auth=u a.lan/api":                            "a.lan/api,auth=u",
+		"a.lan,auth=u a.lan/api,allow=private a.lan/api/v1": "a.lan/api/v1,allow=private,auth=u",
+		"a.lan,auth=u a.lan/api,allow=all":                  "a.lan/api,allow=all",
+		"a.lan,auth=u a.lan/api,allow=all a.lan/api/v1":     "a.lan/api/v1",
+		"a.lan/a,auth=u a.lan/api":                          "a.lan/api private",
+		"a.lan,allow=all a.lan/api":                         "a.lan/api",
+
+		"a.lan": "a.lan private", "*.internal": "*.internal private", "nas,http": "nas,http private", "nas.local,http": "nas.local,http private",
+		"a.lan,cert=own": "a.lan,cert=own private", "a.home.arpa,redirect=b.lan": "a.home.arpa,redirect=b.lan private", shop: shop,
+	} {
+		c := newCluster(t)
+		c.job("web", "", strings.Fields(texts)...)
+		routes := domains.Sites(c.world("a"))[0].Routes
+		last := routes[len(routes)-1]
+		got := last.Domain.String()
+		if last.Private {
+			got += " private"
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", texts, got, want)
 		}
 	}
 }

@@ -1,6 +1,6 @@
 package domains
 
-// This file compares the access rules of two states of the cluster, for nodes and for the commands.
+// This file finds the protected paths that a change would open. Nodes check each write, and commands check a change of several jobs.
 
 import (
 	"cmp"
@@ -9,101 +9,177 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A LostGuard is a path that is served without some guards that it had.
-type LostGuard struct{ Path, Guards string }
-
-// String returns the warning for users.
-func (l LostGuard) String() string { return l.Path + " is no longer protected by " + l.Guards }
-
-// LostGuards compares two states of the cluster's jobs. If a state has a name twice, the later job counts.
-func LostGuards(before, after []api.Job) (all []LostGuard) {
-	old, next := accessOf(before), accessOf(after)
-	for _, d := range slices.Concat(old.domains, old.closed, next.domains) {
-		now, isServed := next.at(d)
-		was, _ := old.at(d)
-		lost := lostGuards(was, now)
-		if old.isClosed(d) && !now.Guarded() {
-			lost = []string{"another service of its project"}
-		}
-		if isServed && len(lost) > 0 {
-			all = append(all, LostGuard{Path: d.Name + d.Path, Guards: strings.Join(lost, " and ")})
-		}
+// CheckGuardsKept returns a GuardLost error if a path that is protected among the jobs before a change is served without any access rule
+// after it, by a domain that does not say allow=all. Stopped jobs count, since they keep their domains and can start at any time.
+func CheckGuardsKept(before, after []api.Job) error {
+	if !slices.ContainsFunc(before, hasGuards) {
+		return nil
 	}
 
-	slices.SortFunc(all, func(a, b LostGuard) int { return cmp.Compare(a.Path, b.Path) })
-	return slices.Compact(all)
+	old, next := accessOf(before), accessOf(after)
+	for _, path := range placesToCompare(old, next) {
+		was, now := old.at(path), next.at(path)
+		if was.isProtected && now.isOpen && !old.fallsToOtherProject(was.claim, now.claim) {
+			return guardLost(path, was.claim, now.claim)
+		}
+	}
+	return nil
 }
 
-// access has the domains of a cluster with the guards that they inherit, and the paths that are closed unless a domain has them.
-type access struct{ domains, closed []api.Domain }
+func hasGuards(job api.Job) bool {
+	return slices.ContainsFunc(job.Domains, api.Domain.Guarded) || len(job.GuardedPaths()) > 0
+}
 
-func accessOf(jobs []api.Job) (a access) {
-	written := map[string][]api.Domain{}
-	closed := map[string][]api.Domain{}
-	for _, j := range jobs {
-		written[j.Name] = j.Domains
-		closed[j.Name] = j.GuardedPaths()
+// guardLost returns the error for a path that would pass from a protected claim to an open one.
+func guardLost(path place, was, now claim) error {
+	rules := strings.Join(api.Domain{}.WithGuards(was.domain).Options(), ",")
+	hint := reason.TryAllowAll
+	if isPrivateName(path.name) {
+		hint = reason.TryAllowPrivate
 	}
-	maps.DeleteFunc(written, func(_ string, domains []api.Domain) bool { return len(domains) == 0 })
+	return api.Errorf(api.GuardLost, "%s is protected by %.200s, but job %s would serve it without any access rule",
+		path.name+path.path, cmp.Or(rules, "another service of its project"), now.job).
+		WithHint(hint, now.domain.Name+now.domain.Path, now.job)
+}
 
-	// Only jobs with guards can pass any on. Omitting the others keeps a domain with many paths fast.
-	guarding := maps.Clone(written)
-	maps.DeleteFunc(guarding, func(_ string, domains []api.Domain) bool { return !slices.ContainsFunc(domains, api.Domain.Guarded) })
+// WithDomainsOf returns the job with the domains and the guarded paths of its stored version, so that writing it opens no path. A path that
+// both versions have keeps the job's port and protocol, which must match its tasks.
+func WithDomainsOf(job, stored api.Job) api.Job {
+	own := map[place]api.Domain{}
+	for _, domain := range job.Domains {
+		own[placeOf(domain)] = domain
+	}
 
-	for _, job := range slices.Sorted(maps.Keys(written)) {
-		a.closed = append(a.closed, closed[job]...)
-		for _, d := range written[job] {
-			if d.Allow != api.AllowAll {
-				d = WithInheritedGuards(d, job, guarding)
-			}
-			a.domains = append(a.domains, d)
+	job.Domains = slices.Clone(stored.Domains)
+	for i := range job.Domains {
+		domain := &job.Domains[i]
+		if other, ok := own[placeOf(*domain)]; ok && other.ReachesTasks() && domain.ReachesTasks() {
+			domain.Port, domain.H2C, domain.TLS = other.Port, other.H2C, other.TLS
 		}
+	}
+	job.AddGuardedPaths(stored.GuardedPaths())
+	return job
+}
+
+// AsProbe returns a job for a dry run that is not about domains. It has none, unless a node might refuse to drop those of the stored job.
+func AsProbe(job, stored api.Job) api.Job {
+	if hasGuards(stored) && !record.LifecycleOf(&job).Batch {
+		return WithDomainsOf(job, stored)
+	}
+	job.Domains = nil
+	return job
+}
+
+// A claim is one domain of a job.
+type claim struct {
+	job, project string
+	domain       api.Domain
+}
+
+// A verdict says how a path is served. Both flags are false if no job serves it, or if it has allow=all.
+type verdict struct {
+	claim       // with its inherited rules
+	isProtected bool
+	isOpen      bool
+}
+
+// access says how each path of some jobs is served.
+type access struct {
+	verdicts map[place]verdict   // at the paths that jobs have or guard
+	paths    map[string][]string // those paths, by name
+	claims   map[claim]bool
+}
+
+func accessOf(jobs []api.Job) access {
+	a := access{verdicts: map[place]verdict{}, paths: map[string][]string{}, claims: map[claim]bool{}}
+	rules := map[string]Rules{} // by project
+	var claims []claim
+	for _, job := range jobs {
+		project := cmp.Or(job.Project(), api.DefaultProject)
+		if rules[project] == nil {
+			rules[project] = Rules{}
+		}
+		names := map[string]bool{}
+		for _, domain := range job.Domains {
+			names[domain.Name] = true
+			rules[project].Add(job.Name, domain)
+			claims = append(claims, claim{job: job.Name, project: project, domain: domain})
+		}
+
+		// A guarded path rejects all clients, unless a claim replaces this verdict.
+		for _, guarded := range job.GuardedPaths() {
+			if names[guarded.Name] {
+				a.verdicts[placeOf(guarded)] = verdict{claim: claim{project: project}, isProtected: true}
+			}
+		}
+	}
+
+	for _, c := range claims {
+		a.claims[c] = true
+		a.addClaim(c, rules[c.project])
+	}
+	for path := range a.verdicts {
+		a.paths[path.name] = append(a.paths[path.name], path.path)
 	}
 	return a
 }
 
-// at returns the domain that gets the requests for the name and path of d, if any does.
-func (a access) at(d api.Domain) (api.Domain, bool) {
-	match, ok := api.MatchDomain(a.domains, d.Name, d.Path)
-	return match, ok && !a.isClosed(d)
+// addClaim sets the verdict at the claim's path. Any job that has a path may get its requests, so an open claim outweighs the others, and a
+// protected one outweighs allow=all.
+func (a access) addClaim(c claim, rules Rules) {
+	c.domain, _ = rules.Inherit(c.domain)
+	next := verdict{claim: c, isProtected: c.domain.Guarded(), isOpen: !hasRule(c.domain)}
+
+	known := a.verdicts[placeOf(c.domain)]
+	if known.job == "" || next.isOpen || next.isProtected && !known.isOpen {
+		a.verdicts[placeOf(c.domain)] = next
+	}
 }
 
-func (a access) isClosed(d api.Domain) bool {
-	route, _ := api.MatchDomain(a.domains, d.Name, d.Path)
-	closed, ok := api.MatchDomain(a.closed, d.Name, d.Path)
-	return ok && len(closed.Path) > len(route.Path)
-}
-
-// lostGuards returns the options of the kinds of guard that was has and now lacks.
-func lostGuards(was, now api.Domain) (options []string) {
-	limits := func(d api.Domain) bool { return api.Domain{Allow: d.Allow}.Guarded() }
-	if limits(was) && !limits(now) {
-		options = append(options, "allow="+strings.Join(was.Allow.Items(), ",allow="))
+// at returns the verdict for the requests to a path. A wildcard serves the names that no job has.
+func (a access) at(path place) verdict {
+	if a.paths[path.name] == nil {
+		path.name = WildcardOf(path.name)
 	}
-	if was.Auth != "" && now.Auth == "" {
-		options = append(options, "auth="+was.Auth)
-	}
-	if was.ForwardAuth != "" && now.ForwardAuth == "" {
-		options = append(options, "forward-auth="+was.ForwardAuth)
-	}
-	return options
-}
-
-// WithInheritedGuards returns d, a domain of the named service, with each kind of guard that it lacks. That comes from the other service
-// with the longest path that includes the path of d.
-func WithInheritedGuards(d api.Domain, service string, written map[string][]api.Domain) api.Domain {
-	var above []api.Domain
-	for _, other := range slices.Sorted(maps.Keys(written)) {
-		if match, ok := api.MatchDomain(written[other], d.Name, d.Path); ok && other != service && match.Name == d.Name {
-			above = append(above, match)
+	for enclosing := range path.withParents() {
+		if found, ok := a.verdicts[enclosing]; ok {
+			return found
 		}
 	}
-	slices.SortStableFunc(above, func(a, b api.Domain) int { return cmp.Compare(len(b.Path), len(a.Path)) })
+	return verdict{}
+}
 
-	for _, other := range above {
-		d = d.WithGuards(other).WithGuards(d)
+// fallsToOtherProject reports whether a project has given up a name, which another project's existing wildcard now serves. That exposes
+// nothing of the first project, which must be able to remove its domains.
+func (a access) fallsToOtherProject(was, now claim) bool {
+	return was.project != now.project && a.claims[now]
+}
+
+// placesToCompare returns, sorted, the paths at which the verdicts of two states can begin to differ.
+func placesToCompare(old, next access) []place {
+	places := map[place]bool{}
+	for _, pair := range [][2]access{{old, next}, {next, old}} {
+		one, other := pair[0], pair[1]
+		for name, paths := range one.paths {
+			if other.paths[name] == nil { // the other state serves the name through its wildcard
+				paths = slices.Concat(paths, other.paths[WildcardOf(name)])
+			}
+			for _, path := range paths {
+				places[place{name, path}] = true
+			}
+		}
 	}
-	return d
+	return slices.SortedFunc(maps.Keys(places), func(a, b place) int {
+		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.path, b.path))
+	})
+}
+
+// WildcardOf returns the wildcard that matches a host name.
+func WildcardOf(name string) string {
+	_, parent, _ := strings.Cut(name, ".")
+	return "*." + parent
 }

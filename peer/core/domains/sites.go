@@ -7,8 +7,9 @@
 // gets each path and determines the TLS settings. A name or path therefore passes from one job to the next without a gap, regardless of the
 // order in which the two jobs are written.
 //
-// A guard (an access rule) applies to its path and everything below it, whichever job receives the requests. Only the job that set the
-// guard, or allow=all, can make an exception.
+// A guard (an access rule) applies to its path and everything below it, whichever job receives the requests. Only allow=all makes an
+// exception. A private name without a guard serves only private networks. No write may leave a protected path without a guard, see
+// [CheckGuardsKept].
 //
 // # Certificates without a lock
 //
@@ -44,8 +45,6 @@ type Site struct {
 	Since   time.Time // when one of its jobs was last changed
 	// Notes explain why the settings of other jobs for this name were not applied.
 	Notes []*reason.Reason
-
-	guardingJobs []string // the jobs of the project that have a guard at this name
 }
 
 // A Route maps one path of a site to a job.
@@ -54,8 +53,6 @@ type Route struct {
 	Runs bool // the job should run, or the route needs no task
 	// AuthJob is the job that Domain.ForwardAuth refers to. If ForwardAuth is set and AuthJob is empty, all requests are denied.
 	AuthJob string
-	// GuardedBy is the job from which this route inherits an access rule, or "".
-	GuardedBy string
 }
 
 // Sites builds the cluster's sites from the domains of all jobs, and returns them sorted by name.
@@ -84,26 +81,27 @@ func SiteOf(w *world.World, name string) *Site {
 	slices.SortFunc(jobs, record.CompareAges)
 	owner := jobs[0]
 	site := &Site{Name: name, Project: owner.Spec.Project()}
+	rules := Rules{}
 
 	// The first job added gets a contested path, so add running jobs before stopped ones.
 	for _, isServed := range []bool{true, false} {
 		for _, job := range jobs {
 			for _, domain := range job.Spec.Domains {
 				if domain.Name == name && job.Serves(domain) == isServed {
-					site.addRoute(job, domain, owner)
+					site.addRoute(job, domain, owner, rules)
 				}
 			}
 		}
 	}
 
 	slices.SortFunc(site.Routes, func(a, b Route) int { return cmp.Compare(a.Domain.Path, b.Domain.Path) })
-	site.resolveGuards(w)
+	site.resolveGuards(w, rules)
 	return site
 }
 
 // addRoute adds a route for one of the job's domains, unless the job belongs to another project or the path is taken. The
 // owner is the oldest job that uses the site's name.
-func (s *Site) addRoute(job *record.Job, domain api.Domain, owner *record.Job) {
+func (s *Site) addRoute(job *record.Job, domain api.Domain, owner *record.Job, rules Rules) {
 	name := job.Spec.Name
 	route := Route{DomainRoute: api.DomainRoute{Job: name, Domain: domain}, Runs: job.Serves(domain)}
 	if !sameProject(job.Spec.Project(), s.Project) {
@@ -112,9 +110,7 @@ func (s *Site) addRoute(job *record.Job, domain api.Domain, owner *record.Job) {
 	}
 
 	// Record the job's access rules first, because they apply even if another job has the path.
-	if domain.Guarded() && !slices.Contains(s.guardingJobs, name) {
-		s.guardingJobs = append(s.guardingJobs, name)
-	}
+	rules.Add(name, domain)
 	if existing := s.routeAt(domain.Path); existing != nil {
 		s.noteConflict(route, reason.New(reason.RouteShadowed, name, domain.Name+domain.Path, existing.Job))
 		return

@@ -76,6 +76,10 @@ type PromoteReplicas struct {
 	SnapshotTime time.Time // the instant of the promoted data
 }
 
+// AbandonFailover turns the volumes that this node has promoted for a failover back into the copies that they were, unless the table
+// has them as plain volumes by now. It is idempotent, and does nothing for a copy that was not promoted.
+type AbandonFailover struct{ Volumes []string }
+
 // DemoteVolumes turns former primaries on this node into copies, in place. It is idempotent.
 type DemoteVolumes struct {
 	Volumes []string

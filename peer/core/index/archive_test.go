@@ -82,6 +82,9 @@ func TestArchiveKeepsRecords(t *testing.T) {
 	}
 
 	for i, got := range contents(&snapshot) {
+		if job, ok := got.(*record.Job); ok {
+			job.Seal() // a job from the archive is read once, so it has no cache
+		}
 		if !reflect.DeepEqual(got, want[i]) {
 			t.Errorf("got %+v from the archive, want %+v", got, want[i])
 		}

@@ -99,6 +99,8 @@ type Index struct {
 	Members map[api.NodeID]*record.Member
 	// ForgottenMembers has the former members whose tombstones have left the table too.
 	ForgottenMembers map[api.NodeID]bool
+	// Removals has the nodes that users have removed, including those that have returned.
+	Removals map[api.NodeID]*record.Removal
 	// Versions has the earlier versions of jobs that this node saw replaced.
 	Versions versions
 	// OverwrittenUserWrites maps a job name to a user's write that was overwritten by a concurrent scheduled run. The core reapplies the write on top
@@ -128,6 +130,7 @@ var stores = byPrefix(
 	newStore(record.DomainSettingsKind, (*Index).domainSettings, (*Index).setDomainSettings),
 	newStore(record.RequestLogKind, (*Index).requestLog, (*Index).setRequestLog),
 	newStore(record.IsolationKind, (*Index).isolation, (*Index).setIsolation),
+	inMap(record.RemovalKind, func(x *Index) *map[api.NodeID]*record.Removal { return &x.Removals }),
 	inMap(record.PinKind, func(x *Index) *map[record.PinKey]*record.Pin { return &x.Pins }),
 	inMap(record.StaleWritesKind, func(x *Index) *map[api.NodeID]*record.StaleWrites { return &x.StaleWrites }),
 	inMap(record.AnonymousKind, func(x *Index) *map[record.PinKey]*record.AnonymousSet { return &x.Anonymous }),

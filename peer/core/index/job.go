@@ -172,6 +172,7 @@ func (x *Index) SetJob(name string, job *record.Job) {
 
 	x.storeJob(name, job)
 	if job != nil {
+		job.Seal()
 		x.addSidecar(name, job)
 	}
 	x.Touch(name)

@@ -47,6 +47,7 @@ func (v *versions) add(old, successor *record.Job) {
 	trimmed := *old
 	trimmed.Previous = nil
 	trimmed.Keys = record.KeysForHistory(old.Keys)
+	trimmed.Seal()
 	lostConflict := record.Conflicting(old, successor)
 	if lostConflict {
 		v.markConflicts(successor)

@@ -1,7 +1,10 @@
 package index
 
 import (
+	"iter"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -13,7 +16,7 @@ func (x *Index) SlotsMounting(volume string) []record.SlotKey {
 	var slots []record.SlotKey
 	for _, name := range x.JobsMounting(volume) {
 		job := x.Job(name)
-		for i := range job.Spec.Replicas {
+		for i := range slotsThatMayMount(job, volume) {
 			if slices.Contains(job.Spec.BindingVolumes(i), volume) {
 				slots = append(slots, job.Slot(i))
 			}
@@ -26,6 +29,21 @@ func (x *Index) SlotsMounting(volume string) []record.SlotKey {
 		return slots
 	}
 	return runnable
+}
+
+// slotsThatMayMount yields, in ascending order, the job's slots except some that cannot mount the named volume. It spares a job with a
+// volume for each task from comparing each volume with each slot.
+func slotsThatMayMount(job *record.Job, volume string) iter.Seq[int] {
+	isShared := slices.ContainsFunc(job.Spec.Volumes, func(v api.Volume) bool { return v.Source == volume })
+
+	return func(yield func(int) bool) {
+		for slot := range job.Spec.Replicas {
+			mayMount := isShared || strings.Contains(volume, strconv.Itoa(slot))
+			if mayMount && !yield(slot) {
+				return
+			}
+		}
+	}
 }
 
 // HasSplitVolumes reports whether a task cannot run because no single node has all its volumes. Either the volumes are on

@@ -148,7 +148,11 @@ func Networks(w *world.World) api.NetworkList {
 	for _, name := range slices.Sorted(maps.Keys(jobsByNetwork)) {
 		networks = append(networks, api.Network{Name: name, Jobs: jobsByNetwork[name], InternalBy: internal[name]})
 	}
-	return api.NetworkList{Isolated: w.Index.Isolation.Isolated, Networks: networks, Jobs: attachments}
+
+	setting := &w.Index.Isolation
+	return api.NetworkList{
+		Isolated: setting.Isolated, Chosen: setting.IsChosen(), Limited: setting.IsLimited(), Networks: networks, Jobs: attachments,
+	}
 }
 
 // Denials adds up the blocked connections that several nodes have counted. It returns a sorted list with one entry per

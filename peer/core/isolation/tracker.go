@@ -28,8 +28,8 @@ func NewTracker(last Policy) *Tracker {
 // the previous one if nothing has changed. runningKnown is false if the node's running containers
 // have not been listed.
 func (t *Tracker) Update(w *world.World, running []action.Container, runningKnown bool) Policy {
-	// Never lift isolation while the node is not ready, because it may have lost its cluster state.
-	staysIsolated := t.policy.Isolated && w.NotReady != nil
+	// Only a stored setting lifts isolation, because the node may have lost its cluster state.
+	staysIsolated := t.policy.Isolated && (w.NotReady != nil || !w.Index.Isolation.IsStored())
 	t.policy.Isolated = w.Index.Isolation.Isolated || staysIsolated
 
 	names, all := t.cursor.Next(w.Index, w.Now)

@@ -18,7 +18,6 @@ type Item struct {
 	Occurrences     int       `json:"times,omitempty"` // occurrences since the last message; 0 when resolving an announced alert
 	AnnouncedBefore bool      `json:"again,omitempty"` // an earlier message has announced the alert
 
-	// A node on release 0.4.0 that delivers a message on the sender's behalf ignores the fields below.
 	Reminder       bool          `json:"reminder,omitempty"` // the receiver already knows that the alert is active
 	PartlyResolved bool          `json:"partly,omitempty"`   // resolved, but another alert about the same subject is active
 	Lasted         time.Duration `json:"lasted,omitempty"`   // the duration of a resolved alert; 0 if unknown

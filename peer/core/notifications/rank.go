@@ -10,7 +10,7 @@ import (
 // Readiness describes how well prepared a node is to send notifications. Its numeric values are part of the wire format.
 type Readiness int
 
-// The degrees of readiness. A node that does not answer, or runs a release without notifications, is Idle.
+// The degrees of readiness. A node that does not answer is Idle.
 const (
 	Idle Readiness = iota // the node does not watch the alerts
 	Cold                  // it has watched for less than Hold, or may have an old view: it sends only heartbeats and crashes

@@ -37,14 +37,14 @@ func TestGlobalJobWants(t *testing.T) {
 		{"the node does not meet a constraint", func(n *world.Node) {
 			n.Record = &record.Member{Labels: map[string]string{"zone": "us"}}
 		}, api.Running, false},
-		{"the node does not read the job", func(n *world.Node) { n.ReadsFormat = 0 }, "", false},
+		{"the node does not read the job", func(n *world.Node) { n.ReadsFormat = record.Format }, "", false},
 		{"the node is starting", func(n *world.Node) { n.State = world.StateStarting }, "", false},
 	} {
 		w := newPlanWorld()
-		w.job.Spec.Type, w.job.Spec.Replicas, w.job.Format = api.GlobalJob, 1, api.FormatThree
+		w.job.Spec.Type, w.job.Spec.Replicas, w.job.Format = api.GlobalJob, 1, record.Format+1
 		w.job.Spec.Constraints = []string{"node.labels.zone!=us"}
 		n := &world.Node{ID: id, Alive: true, State: world.StateReady,
-			Member: true, ReadsFormat: api.FormatThree, Drivers: []string{"process"}}
+			Member: true, ReadsFormat: record.Format + 1, Drivers: []string{"process"}}
 		tt.node(n)
 		w.Nodes[id] = n
 		if tt.record != "" {

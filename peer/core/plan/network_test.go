@@ -34,7 +34,7 @@ func TestGuests(t *testing.T) {
 		{"the other task is starting", func(w world) {
 			w.put(w.job, 0, 2, "b", api.Starting)
 			w.changed[w.job.Slot(0)] = w.Now
-		}, "", "waits for the network of web.0"},
+		}, "", "waiting for the network of web.0"},
 		{"the other job is stopped", func(w world) { w.job.Stopped = true }, "",
 			"needs the network of task web.0, which is not scheduled to run"},
 		{"there is no other job", func(w world) { w.app.Spec.NetworkMode = "job:vpn" }, "", "needs the network of job vpn, which does not exist"},

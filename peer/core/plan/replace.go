@@ -85,7 +85,8 @@ func IsMonitoredMove(w *world.World, job *record.Job, task *record.Assignment) b
 // A pace lists the tasks of a job that count against its MaxParallel.
 type pace struct {
 	starting []record.SlotKey // they are starting or stopping, and hold back every replacement
-	unready  []record.SlotKey // they hold back the replacement of tasks that work
+	unready  []record.SlotKey // they hold back the replacement of tasks that work; sorted
+	all      []record.SlotKey // starting, and then unready
 }
 
 // paceOf returns the tasks that hold back the job's replacements with the given cause.
@@ -105,6 +106,7 @@ func paceOf(w *world.World, job *record.Job, cause world.Cause) pace {
 			p.unready = append(p.unready, task.Key)
 		}
 	}
+	p.all = slices.Concat(p.starting, p.unready)
 	return p
 }
 
@@ -147,18 +149,19 @@ func isOnTrial(w *world.World, job *record.Job, task *record.Assignment, next wo
 		return !task.Good() || !w.IsOverdue(job, task)
 	}
 
-	// A move also waits for a task's first health check. That covers the tasks of releases up to 0.6.0, which do not
-	// record Restores.
+	// A move also waits for a task's first health check. That covers the assignments that 0.6.0 and earlier have stored, which lack
+	// Restores.
 	awaitsCheck := task.Health == runtime.HealthStarting && !job.Lifecycle().Batch
 	return next != world.CauseUpdate && awaitsCheck && !w.IsOverdue(job, task)
 }
 
 // ahead returns the tasks that count against MaxParallel before the replacement may begin.
 func (p pace) ahead(w *world.World, job *record.Job, r replacement) []record.SlotKey {
-	if len(p.unready) == 0 || slices.Contains(p.unready, r.task.Key) || isUrgent(w, job, r) {
+	_, isUnready := slices.BinarySearchFunc(p.unready, r.task.Key, record.SlotKey.Compare)
+	if len(p.unready) == 0 || isUnready || isUrgent(w, job, r) {
 		return p.starting
 	}
-	return slices.Concat(p.starting, p.unready)
+	return p.all
 }
 
 // isUrgent reports whether nothing is gained if a move waits until the job's other tasks are ready.
@@ -196,7 +199,7 @@ func MayMigrate(w *world.World, move action.Migrate) bool {
 		}
 
 		ahead := map[record.SlotKey]bool{}
-		for _, other := range slices.Concat(p.starting, p.unready) {
+		for _, other := range p.all {
 			// A move to a chosen node has no --force, so it does not wait forever.
 			if move.To == "" || !w.IsOverdue(job, w.AssignmentOf(other)) {
 				ahead[other] = true

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"iter"
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -14,6 +15,10 @@ const (
 	StepInJitter   = 5 * time.Second
 )
 
+// MaxNewVacancies is how many of a job's tasks that were never placed have a vacancy. Such tasks are alike, so the others wait until these
+// have found nodes. The limit bounds the memory, the events and the size of an auction for a large job.
+const MaxNewVacancies = 1000
+
 // VacancyUpdates tracks which tasks should be running but have no node (vacancies). It returns the changes that the caller
 // must apply to w.Memory before calling [Plan]. A nil value deletes a vacancy. The random function must return numbers
 // in [0,1).
@@ -21,12 +26,7 @@ func VacancyUpdates(w *world.World, random func() float64) map[record.SlotKey]*w
 	vacant := map[record.SlotKey]bool{}
 	updates := map[record.SlotKey]*world.Vacancy{}
 	for _, job := range w.Jobs {
-		for slot := range w.DesiredSlots(job) {
-			key := job.Slot(slot)
-			if w.Condition(job, key) != world.Unserved {
-				continue
-			}
-
+		for key := range vacantSlots(w, job) {
 			vacant[key] = true
 			if vacancy := updatedVacancy(w, key, random); vacancy != nil {
 				updates[key] = vacancy
@@ -41,6 +41,35 @@ func VacancyUpdates(w *world.World, random func() float64) map[record.SlotKey]*w
 		}
 	}
 	return updates
+}
+
+// vacantSlots yields the job's unserved slots, except those beyond [MaxNewVacancies].
+func vacantSlots(w *world.World, job *record.Job) iter.Seq[record.SlotKey] {
+	return func(yield func(record.SlotKey) bool) {
+		// Canaries and stable tasks count separately, since one version may find nodes while the other does not.
+		var current, stable int
+		for slot := range w.DesiredSlots(job) {
+			key := job.Slot(slot)
+			if w.Condition(job, key) != world.Unserved {
+				continue
+			}
+
+			if w.AssignmentOf(key) == nil && !job.Lifecycle().Global {
+				count := &current
+				if job.KeepsStableVersion(slot) {
+					count = &stable
+				}
+				*count++
+				if *count > MaxNewVacancies {
+					continue
+				}
+			}
+
+			if !yield(key) {
+				return
+			}
+		}
+	}
 }
 
 // updatedVacancy maintains the timers of a task that has no node (a vacancy). They determine when this node steps in

@@ -1,10 +1,9 @@
 // Package reason contains the messages that explain the cluster's state to users: why a slot waits, a container stops, or a node declines
 // a task.
 //
-// A [Reason] is a [Code], which is a format string, together with its arguments, called facts. The core tests reasons with [Reason.Is],
-// so the wording can change without affecting behavior. A message that is stored or sent is accompanied by its [Kind], which the reader
-// tests instead. Releases up to 0.3.0 have no kinds, and match the prefixes of some messages. Those prefixes must not change, and a test
-// checks them.
+// A [Reason] is a [Code], which is a format string, together with its arguments, called facts. The core tests reasons with [Reason.Is], so
+// the wording can change without affecting behavior. A message that is stored or sent is accompanied by its [Kind], which the reader tests
+// instead.
 //
 // The codes are in the files words_*.go, by subject. No other file of the core names commands. The sentences use the words
 // that users know, such as "copy" for a replica and "cluster state" for the table. Many are fragments that follow the name of a task

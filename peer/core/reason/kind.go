@@ -86,6 +86,7 @@ var publicCodes = map[Code]api.ReasonCode{
 	OwnerSilent:          api.ReasonNodeSilent,
 	EngineSilent:         api.ReasonEngineSilent,
 	EngineSilentWithData: api.ReasonEngineSilent,
+	OnUnfilteredNode:     api.ReasonEngineSilent,
 	OnFaultyNode:         api.ReasonEngineSilent,
 }
 

@@ -90,7 +90,7 @@ func TestMover(t *testing.T) {
 		"room":                     {set: blocked(0), want: []string{"web n0>n2 at 0s"}},
 		"room behind a large task": {set: func(c cluster) { blocked(0)(c); c.wait("huge", 9000, 1) }, want: []string{"web n0>n2 at 0s"}},
 		"a lower priority":         {set: blocked(-1)},
-		"another release":          {set: func(c cluster) { blocked(0)(c); c.Nodes["n1"].Version = "0.6.0" }},
+		"another release":          {set: func(c cluster) { blocked(0)(c); c.Nodes["n1"].Version = "0.9.0" }, want: []string{"web n0>n2 at 0s"}},
 		"room would stack":         {set: func(c cluster) { c.run("web", nil, 0, 1, 2); c.wait("big", 4000, 0) }},
 		"a full disk":              {set: func(c cluster) { stacked(c); c.Nodes["n2"].DiskShortage = world.NoBytes }},
 		"a silent majority": {set: func(c cluster) {

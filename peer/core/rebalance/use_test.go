@@ -9,18 +9,15 @@ import (
 
 func TestPlanFollowsUse(t *testing.T) {
 	for name, tt := range map[string]struct {
-		other  api.Bytes // on n1
-		format int       // that n1 reads
-		want   []string
+		other api.Bytes // on n1
+		want  []string
 	}{
-		"the large task leaves":    {0, api.FormatFive, []string{"web.0 n0>n1"}},
-		"no move overfills a node": {4 << 30, api.FormatFive, nil},
-		"beside an older node":     {0, api.FormatFour, nil},
+		"the large task leaves":    {0, []string{"web.0 n0>n1"}},
+		"no move overfills a node": {4 << 30, nil},
 	} {
 		c := newCluster(t, 2)
 		c.Nodes["n0"].Record.OtherMemory = 2 << 30
 		c.Nodes["n1"].Record.OtherMemory = tt.other
-		c.Nodes["n1"].ReadsFormat = tt.format
 		web := c.run("web", nil, 0, 0, 1)
 		c.AssignmentOf(web.Slot(0)).WorkingSet = 3 << 30
 		if got, _ := c.plan(1); !slices.Equal(got, tt.want) {

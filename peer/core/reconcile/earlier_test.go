@@ -71,6 +71,12 @@ func TestReconcileServes(t *testing.T) {
 		{"the copy was started again too often", func(w *localWorld) {
 			with(runtime.Exited, failed("other", known(w, true, 3)))(w)
 		}, []string{"nothing serves web.0@3"}},
+		{"the copy has to stop first, which was not known when the attempt was accepted", func(w *localWorld) {
+			w.record(3, me, api.Accepted).OldInstance = known(w, true, 0)
+			w.OldInstanceRestarts = nil
+			old := w.held("c2", 2, runtime.Running)
+			old.Labels.TemplateHash, old.Kept = "old", []string{"/data"}
+		}, []string{"stop web.0@2: must stop before its replacement starts [c2] (grace 4s)"}},
 		{"the job is stopped", func(w *localWorld) { failed("other", mine)(w); w.job.Stopped = true }, nil},
 		{"the node drains, and its deadline has passed", func(w *localWorld) {
 			with(runtime.Running, failed("other", mine))(w)

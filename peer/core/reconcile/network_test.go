@@ -44,7 +44,7 @@ func TestReconcileGuest(t *testing.T) {
 			owner(w, "v1", runtime.Running, "n1")
 		}), []string{"start web.0@2 (restarts 0)"}},
 		{"the other task is starting", sidecar(func(w *localWorld) { w.record(2, me, api.Accepted); owner(w, "v1", runtime.Created, "") }),
-			[]string{"report web.0@2 accepted: waits for the network of vpn.0"}},
+			[]string{"report web.0@2 accepted: waiting for the network of vpn.0"}},
 		{"it has waited for long", sidecar(func(w *localWorld) {
 			w.record(2, me, api.Accepted).SetReason(reason.New(reason.AwaitsNetworkOwner, "vpn.0"))
 			w.changed[w.job.Slot(0)] = w.Now.Add(-time.Hour)

@@ -272,6 +272,12 @@ func (s *State) restartOldInstance(
 		return abandonOldInstance(key, attempt)
 	}
 
+	// An instance that has to give way to the attempt would only be stopped again.
+	i := slices.IndexFunc(containers, func(c action.Container) bool { return c.ID == old.ContainerID })
+	if i >= 0 && s.whyStopStray(key, attempt, &containers[i]) != nil {
+		return abandonOldInstance(key, attempt)
+	}
+
 	exit := s.lastOldInstanceExit(key, old.Epoch, containers)
 	decision := runtime.AfterExit(*spec, exit.code, exit.restarts)
 	if decision.State != api.Running {

@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// AddressPrefix begins the key of every floating address. Nodes of earlier releases pass these records on, and hold no address.
+// AddressPrefix begins the key of every floating address.
 const AddressPrefix = "ip/"
 
 // Address is the record of a floating address. It does not say who holds the address. It is never changed in place.

@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// AnonymousPrefix begins the key of every [AnonymousSet] in the table. Earlier releases pass these records on.
+// AnonymousPrefix begins the key of every [AnonymousSet] in the table.
 const AnonymousPrefix = "av/"
 
 // An AnonymousSet records which node has a slot's anonymous volumes, and their names. That node writes the record whenever it starts a
@@ -36,8 +36,8 @@ type AnonymousSet struct {
 	MoveFor int64 `json:"move_for,omitempty"`
 
 	LeftBehind *LeftVolumes `json:"left,omitempty"` // what the task had to leave behind when it came to Node
-	// Stranded lists the volumes that the task has lost, oldest first. Only their
-	// nodes know whether they still exist. Versions up to 0.6.0 drop the list.
+	// Stranded lists the volumes that the task has lost, oldest first. Only their nodes know whether they still exist. Records that 0.6.0
+	// has stored lack the list.
 	Stranded []StrandedVolume `json:"stranded,omitempty"`
 
 	Key     PinKey       `json:"-"`

@@ -50,8 +50,8 @@ type Assignment struct {
 	// OffNetwork means that the container was started while its node had no task network, so no port is seen to be open.
 	OffNetwork bool `json:"off_network,omitempty"`
 
-	// AnonymousVolumes has the VOLUME paths of the image at which the task has anonymous volumes, separated by colons. Releases up to
-	// 0.5.0 record nothing else about them, see [AnonymousSet].
+	// AnonymousVolumes has the VOLUME paths of the image at which the task has anonymous volumes, separated by colons. Releases up to 0.5.0
+	// stored nothing else about them, see [AnonymousSet].
 	AnonymousVolumes string `json:"kept,omitempty"`
 	// OwnedSinceEpoch is the epoch since which this owner has held the slot without interruption. Data that earlier attempts left on the node is
 	// outdated. When two attempts meet after a partition, the one with the lower OwnedSinceEpoch is kept.

@@ -40,14 +40,20 @@ func (j *Job) VersionForSlot(slot int) *Job {
 	return j.PreviousVersion()
 }
 
-// PreviousVersion returns a copy of the job that runs its previous spec, and must not be stored. It
+// PreviousVersion returns a copy of the job that runs its previous spec, and must not be stored or changed. It
 // returns the job itself, which may be nil, if there is no such spec.
 func (j *Job) PreviousVersion() *Job {
 	if j == nil || j.Previous == nil {
 		return j
 	}
+	if j.isSealed() && j.derived.previousVersion != nil {
+		return j.derived.previousVersion
+	}
+	return j.swapSpecs()
+}
 
-	// Swap the current and the previous spec.
+// swapSpecs returns a copy of the job in which the current and the previous spec have changed places.
+func (j *Job) swapSpecs() *Job {
 	stable := *j
 	stable.Spec = j.Previous.Spec()
 	stable.Hash = j.Previous.Template

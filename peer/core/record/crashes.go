@@ -13,8 +13,7 @@ const crashGap = SteadyAfter + 5*time.Minute
 const relapseGap = 8 * time.Hour
 
 // Crashes describes a task's latest series of unexpected exits and failed starts. A series continues across restarts and moves to other
-// nodes, as long as the job keeps its template. Restarts with other causes, such as a reboot, do not count. Only alerts use this data,
-// and older nodes do not record it.
+// nodes, as long as the job keeps its template. Restarts with other causes, such as a reboot, do not count. Only alerts use this data.
 type Crashes struct {
 	Count int       `json:"count"`
 	First time.Time `json:"first"`

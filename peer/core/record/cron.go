@@ -103,8 +103,8 @@ var cycles = []cycle{
 	{field: 4, first: 0, last: 6, limit: 7, names: strings.Fields("sun mon tue wed thu fri sat")},
 }
 
-// NormalizeSchedule rewrites a cron expression into a form that package cron accepts. Sunday becomes 0 instead of 7, and a range that
-// wraps around, such as fri-sun, becomes a list. Jobs are stored in this form, so that older nodes run them at the same times.
+// NormalizeSchedule rewrites a cron expression into a form that package cron accepts. Sunday becomes 0 instead of 7, and a range that wraps
+// around, such as fri-sun, becomes a list. Jobs are stored in this form.
 func NormalizeSchedule(schedule string) string {
 	fields := strings.Fields(schedule)
 	if len(fields) != cronFieldCount {

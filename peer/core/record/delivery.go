@@ -69,7 +69,7 @@ type Notice struct {
 	UnreportedCount int        `json:"times,omitempty"`  // how often the alert started without being reported
 	ReportedAt      time.Time  `json:"said_at,omitzero"` // when the alert was last reported as active
 
-	// A sender of 0.4.0 drops the fields below.
+	// Records that 0.4.0 has stored lack the fields below.
 	EndedAt             time.Time `json:"ended_at,omitzero"`   // when it last ended
 	SeenOnlyWhileCutOff bool      `json:"cut_off,omitempty"`   // only a node that was cut off has seen it, so it may never have been true
 	Relapses            int       `json:"relapses,omitempty"`  // how often the alert was reported as recurring

@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// DismissalPrefix begins the key of every dismissal in the table. Earlier releases pass these records on.
+// DismissalPrefix begins the key of every dismissal in the table.
 const DismissalPrefix = "d/"
 
 // DismissalKey names the alerts of one kind about one job or, if IsAboutVolume or IsAboutNode says so, about one volume or node.
@@ -72,8 +72,8 @@ func (k DismissalKey) hasValidSubject() bool {
 
 // Dismissal is the record that a user has seen an alert about a past event. It silences that event alone, so the next one alerts again.
 //
-// The core removes the record when its subject is gone. The table does not do that by its [Rules], since nodes of earlier releases
-// would keep the record, and the tables would differ forever.
+// The core removes the record when its subject is gone. The table's [Rules] do not do that. They must be the same on all nodes, also during
+// an upgrade, or the tables would differ forever.
 type Dismissal struct {
 	Event int64 `json:"event"` // identifies the event by its time, in Unix ms
 

@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// The keys of the records about domains. Nodes of earlier releases pass them on.
+// The keys of the records about domains.
 const (
 	CertificatePrefix = "c/"
 	OrderPrefix       = "o/"

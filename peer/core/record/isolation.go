@@ -9,12 +9,25 @@ import (
 // IsolationKey is the key of the only [Isolation] in the table.
 const IsolationKey = "isolation"
 
-// Isolation is the record that says whether the cluster enforces the networks of jobs. A cluster without it is open.
+// Isolation is the record that says whether the cluster enforces the networks of jobs. A cluster without it is open, which was the
+// default up to 0.9.0.
 type Isolation struct {
 	Isolated bool `json:"isolated"`
+	// IsDefault says that the first node of a new cluster has written the record, and that no operator has chosen since.
+	IsDefault bool `json:"default,omitempty"`
 
 	Stamp gossip.Stamp `json:"-"`
 }
+
+// IsStored reports whether the table has the record.
+func (i *Isolation) IsStored() bool { return i.Stamp != gossip.Stamp{} }
+
+// IsChosen reports whether an operator has isolated or opened the cluster.
+func (i *Isolation) IsChosen() bool { return i.IsStored() && !i.IsDefault }
+
+// IsLimited reports whether the cluster is open only because its first node cannot filter. Such a cluster refuses the jobs that rely on
+// isolation.
+func (i *Isolation) IsLimited() bool { return i.IsDefault && !i.Isolated }
 
 // IsolationKind declares the record with the key "isolation".
 var IsolationKind = declare(Kind[string, *Isolation]{

@@ -72,8 +72,8 @@ func (j *Job) MarkKeylessCreation() {
 	}
 }
 
-// Repeats reports whether this job was created by a request that had already taken effect on an earlier incarnation, which may be nil.
-// Versions up to 0.8.0 do not call [Job.MarkKeylessCreation], so the result says nothing about the jobs that they write.
+// Repeats reports whether this job was created by a request that had already taken effect on an earlier incarnation, which may be nil. The
+// result says nothing about jobs that 0.8.0 and earlier have stored, which lack the mark of [Job.MarkKeylessCreation].
 func (j *Job) Repeats(earlier *Job) bool {
 	if earlier == nil || earlier.Incarnation() == j.Incarnation() {
 		return false
@@ -88,8 +88,7 @@ const SignaturePrefix = "by "
 // SignatureOf returns the Job.Keys entry that records which token wrote a job version. The entry is bound to the version's stamp, so it
 // does not apply to later versions that inherit it.
 //
-// The token has no field of its own because nodes of version 0.2.0 refuse to change a job with an unknown field, but preserve these
-// entries.
+// Stored jobs have the token only in this entry.
 func SignatureOf(s gossip.Stamp, token string) UsedKey {
 	b, _ := json.Marshal(s) // plain values: cannot fail
 	return UsedKey{Key: SignaturePrefix + digest(b), Request: token}
@@ -119,9 +118,8 @@ func KeysForHistory(keys []UsedKey) (out []UsedKey) {
 // ConfinementPrefix begins the Key of the entry in Job.Keys that limits the job to the rights of the token that stored it. The
 // entry's Request has the name of the token and then what it allows, separated by spaces.
 //
-// A job can gain access after it was stored. For example, a returning node may have a volume of the same name, or the job whose network
-// it shares may switch to the host network. Each task's node therefore checks the permissions again. They have no field of their own
-// because nodes of version 0.2.0 refuse to change a job with an unknown field.
+// A job can gain access after it was stored. For example, a returning node may have a volume of the same name, or the job whose network it
+// shares may switch to the host network. Each task's node therefore checks the permissions again. Stored jobs have them only in this entry.
 const ConfinementPrefix = "within "
 
 // LimitingToken returns the token whose permissions limit the job, or nil if an admin stored the job. The token's projects are not filled in.

@@ -23,8 +23,7 @@ type Timer struct {
 	// found that due time to be in the future. It is needed after a fast clock has started a run, because incarnation numbers cannot
 	// decrease.
 	//
-	// LastRunOverride is zero if the incarnation, ChangedAt and LastSkipped give the same next run. Older nodes refuse to change a job that
-	// has the field.
+	// If it is zero, the incarnation, ChangedAt and LastSkipped give that time.
 	LastRunOverride time.Time `json:"last,omitzero"`
 }
 

@@ -56,6 +56,8 @@ type Member struct {
 	BusyCPUs api.CPUs `json:"busy_cpus,omitempty"`
 	// NoTaskNetwork says why the node's containers run without a task network, as with rootless Docker. It is "" if they have one.
 	NoTaskNetwork string `json:"no_task_network,omitempty"`
+	// Protocol is the newest protocol version of the node, for when it is down and gossip cannot tell. It is 0 for 0.9.0.
+	Protocol int `json:"protocol,omitempty"`
 
 	ID      api.NodeID   `json:"-"`
 	Stamp   gossip.Stamp `json:"-"`
@@ -89,6 +91,7 @@ func (m *Member) SameContent(other *Member) bool {
 		m.OtherMemory == other.OtherMemory &&
 		m.BusyCPUs == other.BusyCPUs &&
 		m.NoTaskNetwork == other.NoTaskNetwork &&
+		m.Protocol == other.Protocol &&
 		maps.Equal(m.Labels, other.Labels) &&
 		maps.Equal(m.UserLabels, other.UserLabels)
 }

@@ -9,8 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// PlatformsPrefix begins the key of the record of an image's platforms. It sorts before the keys of
-// jobs, and so arrives first in a sync. Releases up to 0.6.0 only pass these records on.
+// PlatformsPrefix begins the key of the record of an image's platforms. It sorts before the keys of jobs, and so arrives first in a sync.
 const PlatformsPrefix = "i/"
 
 // PlatformsKey identifies an image together with the places where nodes may get it.

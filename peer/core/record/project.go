@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// The prefixes of the records about deploys of projects. Nodes of 0.4.0 pass them on.
+// The prefixes of the records about deploys of projects.
 const (
 	ProjectReleasePrefix = "r/"
 	ReleasedJobPrefix    = "rj/"

@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// ReceiverPrefix begins the key of every receiver of notifications. Nodes of earlier releases pass these records on, and send nothing.
+// ReceiverPrefix begins the key of every receiver of notifications.
 const ReceiverPrefix = "n/"
 
 // Receiver is the record of a webhook that is notified of alerts. It is never changed in place.

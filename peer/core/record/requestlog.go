@@ -9,8 +9,7 @@ import (
 
 const requestLogKey = "request-log"
 
-// RequestLog is the record of the request log settings. It is separate from [DomainSettings], because clients and nodes of 0.4.0 drop
-// unknown fields when they write that record. It is never changed in place.
+// RequestLog is the record of the request log settings. It is never changed in place.
 type RequestLog struct {
 	api.RequestLogSettings
 

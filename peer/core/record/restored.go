@@ -10,8 +10,7 @@ import (
 )
 
 // A cluster restored from a backup has the former cluster's jobs, but none of its nodes. Records of data locations point to a placeholder
-// node and engine instead. Tasks therefore wait as they would for an unreachable node, even under older versions of orch, until a user
-// specifies where the data is now.
+// node and engine instead. Tasks therefore wait as they would for an unreachable node, until a user specifies where the data is now.
 
 // FormerNode is the placeholder node for data that a restored cluster is waiting for.
 const FormerNode api.NodeID = "former"

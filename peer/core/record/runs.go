@@ -15,9 +15,8 @@ const RunsPrefix = "e/"
 // Runs is the record of how the earlier runs of a batch job have ended. The Major of its stamp is the incarnation that followed
 // them.
 //
-// A batch job runs again as a new incarnation, and the table forgets the slots of the one before. So this record says which
-// incarnations were runs of one job. Nodes keep the containers of these runs for their logs. Nodes of version 0.2.0 pass the
-// record on, and remove the containers at once.
+// A batch job runs again as a new incarnation, and the table forgets the slots of the one before. So this record says which incarnations
+// were runs of one job. Nodes keep the containers of these runs for their logs.
 type Runs struct {
 	Runs []EarlierRun `json:"runs"` // oldest first
 	// FailedLookup is set if the run that followed them has asked for the newest image in vain.

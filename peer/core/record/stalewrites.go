@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// StaleWritesPrefix begins the key of every [StaleWrites] in the table. Earlier releases pass these records on.
+// StaleWritesPrefix begins the key of every [StaleWrites] in the table.
 const StaleWritesPrefix = "sw/"
 
 // StaleWrites lists the leftovers on one node that its tasks have used, because the node had an outdated view of

@@ -10,8 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
-// TokenPrefix begins the key of every API token in the table. Nodes of version 0.2.0 pass these records on, but accept none
-// of the tokens.
+// TokenPrefix begins the key of every API token in the table.
 const TokenPrefix = "t/"
 
 // Token is the record of an API token. It has only the hash of the token, and is never changed in place.

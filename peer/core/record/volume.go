@@ -79,8 +79,8 @@ type Volume struct {
 	// Arrival is the ID of the move that brought this primary's data, or 0. The node stores the same ID beside the data.
 	Arrival uint64 `json:"arrival,omitempty,string"`
 
-	// Replica says that this volume is a copy, which the primary's node keeps up to date. Priority is [PriorityGivenUp] then, so that
-	// nodes of version 0.2.0, which know no copies, start no task on it either.
+	// Replica says that this volume is a copy, which the primary's node keeps up to date. Priority is [PriorityGivenUp] then, so that no
+	// task starts on it.
 	Replica bool `json:"copy,omitempty"`
 	// SnapshotTime is the time of a copy's data, as recorded by its node while the primary was unreachable. It is zero if the time is
 	// unknown or the copy is incomplete.
@@ -132,7 +132,7 @@ type Volume struct {
 	Scratch bool `json:"scratch,omitempty"`
 
 	Project string `json:"project,omitempty"` // the project of the job that used the volume first, see package rights
-	// Origin is one of the origins of [api.VolumeCopy], or "" if it is unknown. Earlier releases drop it when they write a record, so
+	// Origin is one of the origins of [api.VolumeCopy], or "" if it is unknown. Records that earlier releases have stored may lack it, so
 	// read it with [OriginOf].
 	Origin string `json:"origin,omitempty"`
 	// DeployedFrom is the [api.LabelOrigin] of the jobs that last wrote to the volume. It outlives them.
@@ -145,7 +145,7 @@ type Volume struct {
 	// ForReaders is set if the volume was created empty for read-only tasks that are not tied to it. See [Volume.IsPlaceholder].
 	ForReaders bool `json:"for_readers,omitempty"`
 
-	// Driver and Options are what the volume was created with. Earlier releases do not record them, and then Driver is "".
+	// Driver and Options are what the volume was created with. Driver is "" in records that earlier releases have stored without them.
 	Driver  string            `json:"driver,omitempty"`
 	Options map[string]string `json:"options,omitempty"`
 
@@ -159,14 +159,14 @@ type Volume struct {
 // The rule is fixed with the request, so the move does only what the user was told.
 type ConflictRule string
 
-// The conflict rules. Versions up to 0.6.0 know only the first.
+// The conflict rules.
 const (
 	ConflictUseTarget ConflictRule = ""          // the task uses that data, as after a manual copy
 	ConflictFail      ConflictRule = "fail"      // the task stays on its node
 	ConflictSetAside  ConflictRule = "set_aside" // the task's data replaces that data
 )
 
-// A SnapshotRule says what a user was told about the snapshots on the target of a move. Drains and versions up to 0.8.0 record none.
+// A SnapshotRule says what a user was told about the snapshots on the target of a move. Drains record none.
 type SnapshotRule string
 
 // The snapshot rules.

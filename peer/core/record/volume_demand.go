@@ -9,8 +9,8 @@ import (
 // ReplicaDemand describes the copies that a volume should have. Jobs request copies, and the primary records their requests so that the
 // copies outlive the jobs. See [policy.ReplicaRules.DemandOf].
 type ReplicaDemand struct {
-	// Ask holds the number of copies, and a job that requests exactly that number, if any. Older nodes record only this field, and delete
-	// copies when that job requests fewer.
+	// Ask holds the number of copies, and a job that requests exactly that number, if any. Records that early releases have stored have
+	// only this field.
 	Ask
 	Requests []Ask        `json:"asks,omitempty"`  // all jobs that ask for copies, sorted by name
 	Interval api.Duration `json:"every,omitempty"` // the interval between snapshots
@@ -29,7 +29,7 @@ type Ask struct {
 	Count       int    `json:"count"`
 }
 
-// CopyRequests lists each job's request for copies. It also handles records from older nodes, which store only a single request.
+// CopyRequests lists each job's request for copies. It also handles records of early releases, which have only a single request.
 func (d *ReplicaDemand) CopyRequests() []Ask {
 	if len(d.Requests) == 0 && d.Job != "" {
 		return []Ask{d.Ask}

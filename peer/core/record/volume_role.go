@@ -10,6 +10,7 @@ import "time"
 //	MarkTasksMovedAway  primary                   left
 //	BeginDemotion       left                      demoting
 //	BecomeReplica       new, left, demoting       replica
+//	BecomeReplica       primary that has lost     replica
 //	EndDemotion         replica                   replica, diverged
 //	EndDemotion         demoting                  left
 //	UndoReplica         replica that was left     left
@@ -20,8 +21,8 @@ import "time"
 //	Writer.Remove       any                       removed
 //	Writer.UndoRemoval  removed                   the role before
 //
-// A transition does not check the starting role, because older nodes write records too. The methods modify the Volume in place, so call
-// them on a clone of the record and give the clone a new stamp.
+// A transition does not check the starting role, because earlier releases have stored other combinations of fields. The methods modify the
+// Volume in place, so call them on a clone of the record and give the clone a new stamp.
 type VolumeRole string
 
 // The roles of a volume. A record whose fields fit several has the first of them.

@@ -16,6 +16,7 @@ var checkedLabels = map[string]string{
 	api.LabelProject:          "ledger",
 	api.LabelNetworks:         "ledger_default",
 	api.LabelInternalNetworks: "proxy",
+	api.LabelHostBindings:     "proxy=192.0.2.1",
 	api.LabelVolumesFrom:      "shop-vpn",
 	api.LabelPreStartOf:       "shop-vpn",
 }

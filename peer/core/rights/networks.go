@@ -25,7 +25,7 @@ func (c *Cluster) checkNetworks(token api.Token, next *api.Job) error {
 }
 
 // checkForeignNetwork returns a Forbidden error unless the job may join another project's network. It may if one of the
-// token's jobs is already on that network. The same rule applies to marking the network as internal.
+// token's jobs is already on that network. The same rule applies to marking the network as internal, and to its address for ports.
 func (c *Cluster) checkForeignNetwork(token api.Token, next *api.Job, network string) error {
 	joins := func(job *api.Job) bool { return slices.Contains(job.Networks(), network) }
 	if !c.usedBy(token, joins) {
@@ -40,6 +40,14 @@ func (c *Cluster) checkForeignNetwork(token api.Token, next *api.Job, network st
 		return api.Errorf(api.Forbidden, "job %s cannot make network %s internal: token %s is limited to %s",
 			next.Name, network, token.Name, projects(token)).
 			WithHint("remove the internal option, or have an admin run the job once")
+	}
+
+	// The address applies to the ports of other projects too.
+	hasAddress := func(job *api.Job) bool { return job.HostBinding(network) == next.HostBinding(network) }
+	if next.HostBinding(network) != "" && !c.usedBy(token, hasAddress) {
+		return api.Errorf(api.Forbidden, "job %s cannot set the address for ports on network %s: token %s is limited to %s",
+			next.Name, network, token.Name, projects(token)).
+			WithHint("remove the option host_binding_ipv4, or have an admin run the job once")
 	}
 	return nil
 }

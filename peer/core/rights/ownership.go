@@ -154,7 +154,19 @@ func (v Volume) CheckHostAccess(token api.Token, name string) error {
 	return nil
 }
 
-// checkHostExposure returns a Forbidden error if one of the job's named volumes exposes host files and the token does not allow that.
+// checkShareAccess returns a Forbidden error if the volume is on a network share, unless the token allows those.
+func (v Volume) checkShareAccess(token api.Token, name string) error {
+	isShare := slices.Contains(api.Access{Volumes: v.Definitions}.Needs(), api.NoNetworkVolumes)
+	if !isShare || slices.Contains(token.Allow, api.AllowNetworkVolumes) {
+		return nil
+	}
+	return api.Errorf(api.Forbidden, "volume %s is on a network share, but token %s does not allow %s",
+		name, token.Name, api.AllowNetworkVolumes).
+		WithHint("an admin can run the job, or create a token with --allow " + api.AllowNetworkVolumes)
+}
+
+// checkHostExposure returns a Forbidden error if one of the job's named volumes exposes host files or a share, and the token does not
+// allow that.
 //
 // Checking the job's own mount options is not enough. An engine mounts an existing volume as it is, and another job may create the volume
 // first, so all known definitions of the volume are checked.
@@ -162,7 +174,7 @@ func (c *Cluster) checkHostExposure(token api.Token, version *api.Job) error {
 	for _, mount := range version.Volumes {
 		for _, name := range c.volumeNamesOf(mount) {
 			volume := Volume{Definitions: c.definitionsOf(name)}
-			if err := volume.CheckHostAccess(token, name); err != nil {
+			if err := cmp.Or(volume.CheckHostAccess(token, name), volume.checkShareAccess(token, name)); err != nil {
 				return err
 			}
 		}

@@ -16,7 +16,7 @@ type Pending struct {
 	AuctionID   string `json:"sheet"`           // the id of the auction in which no node took the slot
 	Epoch       uint64 `json:"epoch,omitempty"` // the epoch of the attempt that stays; 0 if the slot is unserved
 	Preparation string `json:"soon,omitempty"`  // in place of Why: what is being done before the attempt is replaced
-	// Code is the code of Preparation, or of Why if the slot is unserved. Releases up to 0.3.0 send none.
+	// Code is the code of Preparation, or of Why if the slot is unserved.
 	Code api.ReasonCode `json:"code,omitempty"`
 	// Stale is set if the slot is waiting because the coordinator's view of the cluster is out of date.
 	Stale bool `json:"stale,omitempty"`

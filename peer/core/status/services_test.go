@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/gossip/wire"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
@@ -130,24 +131,21 @@ func TestTasksThatGetDatagrams(t *testing.T) {
 	}
 	both := []int{53, 8125}
 	for name, tt := range map[string]struct {
-		on     string
 		expose func(*api.Job)
 		change func(*record.Assignment)
 		want   []int
 		reason string
 	}{
-		"it runs":                   {"d", expose, nil, both, ""},
-		"it listens on no TCP port": {"d", expose, func(a *record.Assignment) { a.OpenPorts = "" }, both, ""},
-		"it is not healthy yet": {"d", expose, func(a *record.Assignment) {
+		"it runs":                   {expose, nil, both, ""},
+		"it listens on no TCP port": {expose, func(a *record.Assignment) { a.OpenPorts = "" }, both, ""},
+		"it is not healthy yet": {expose, func(a *record.Assignment) {
 			a.OpenPorts, a.Health = "", runtime.HealthStarting
 		}, both, ""},
-		"it is to end":                   {"d", expose, func(a *record.Assignment) { a.State = api.Stopping }, nil, "is being stopped"},
-		"its job names no port":          {"d", nil, nil, nil, ""},
-		"its node is of an earlier kind": {"b", expose, nil, nil, ""},
-		"and it listens on no TCP port":  {"b", expose, func(a *record.Assignment) { a.OpenPorts = "" }, nil, "is not listening on any port"},
+		"it is to end":          {expose, func(a *record.Assignment) { a.State = api.Stopping }, nil, "is being stopped"},
+		"its job names no port": {nil, nil, nil, ""},
 	} {
 		s := nodetest.NewServiceNode(t, time.Now())
-		s.Runs(s.AddJob("statsd", "", tt.expose), tt.on, tt.change)
+		s.Runs(s.AddJob("statsd", "", tt.expose), "d", tt.change)
 		if got := s.Service("statsd"); !slices.Equal(got.UDPPorts, tt.want) ||
 			!strings.Contains(got.Reason, tt.reason) || (got.Reason == "") != (tt.reason == "") {
 			t.Errorf("%s: UDP ports %d, reason %q; want %d, %q", name, got.UDPPorts, got.Reason, tt.want, tt.reason)
@@ -250,7 +248,7 @@ func TestOldestJobHasThePortOfAllNodes(t *testing.T) {
 	}
 	check("first", "again", "ingress port 80 is already used by the older job first")
 	bid := func(job string, ports ...api.Port) string {
-		call := bidding.Call{Wire: 1, Job: s.Table.Job("web").Spec, Incarnation: 7, Slots: []int{0}}
+		call := bidding.Call{Wire: wire.MaxVersion, Job: s.Table.Job("web").Spec, Incarnation: 7, Slots: []int{0}}
 		call.Job.Name, call.Job.Ports = job, ports
 		if r := s.Bidder.Bid("b", call, core.LocalFacts{HasImage: true}, s.Now).Refusal; r != nil {
 			return r.Code + ": " + r.Reason

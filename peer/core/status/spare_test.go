@@ -27,7 +27,7 @@ func TestWhichCopyIsSpare(t *testing.T) {
 		"the other has got the data of the new home too": {failover: true, first: 1, other: 1, want: true},
 	} {
 		t.Run(what, func(t *testing.T) {
-			c := nodetest.NewPrimary(t, 1, "3", nil)
+			c := nodetest.NewPrimary(t, 1, nil)
 			c.Pass(time.Minute)
 			c.SetAway("n2")
 			c.Pass(12 * time.Minute)
@@ -58,7 +58,7 @@ func TestWhichCopyIsSpare(t *testing.T) {
 }
 
 func TestVolumeIsSetAsideOnceItHasTheData(t *testing.T) {
-	c := nodetest.NewPrimary(t, 1, "3", nil)
+	c := nodetest.NewPrimary(t, 1, nil)
 	w := c.World(c.Now)
 	aside := *w.PrimaryOf("data")
 	aside.Key.Name = "data.old"

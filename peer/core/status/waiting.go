@@ -24,7 +24,7 @@ func WhyWaits(w *world.World, job *record.Job, key record.SlotKey) *reason.Reaso
 		return why
 	}
 
-	vacancy := w.VacancyOf(key)
+	vacancy := w.VacancyFor(job, key)
 	if vacancy == nil {
 		return nil
 	}
@@ -73,7 +73,11 @@ func whyPreempted(assignment *record.Assignment) string {
 
 // AuctionID returns the id of the last auction in which this node failed to place the slot, or "" if there is none.
 func AuctionID(w *world.World, key record.SlotKey) string {
-	if vacancy := w.VacancyOf(key); vacancy != nil {
+	vacancy := w.VacancyOf(key)
+	if job := w.Index.Job(key.Job); job != nil && job.Incarnation() == key.Incarnation && w.WantsSlot(job, key.Slot) {
+		vacancy = w.VacancyFor(job, key)
+	}
+	if vacancy != nil {
 		return vacancy.AuctionID
 	}
 	return ""

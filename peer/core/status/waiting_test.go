@@ -15,7 +15,7 @@ import (
 // The task of a home that is only cut off goes on until its lease is over, whatever becomes of its job and of that member.
 func TestMoveToACopyWaitsForTheLease(t *testing.T) {
 	for away, waits := range map[time.Duration]bool{time.Minute: true, 11 * time.Minute: false} {
-		c := nodetest.NewPrimary(t, 0, "3", nil)
+		c := nodetest.NewPrimary(t, 0, nil)
 		w, j := c.World(c.Now), c.Table.Job("db")
 		*w.Nodes[nodetest.ID("n1")] = world.Node{ID: nodetest.ID("n1"), Left: true, AbsentSince: c.Now.Add(-away)}
 		guard := &record.Quorum{Voters: []api.NodeID{nodetest.ID("n1"), nodetest.ID("n2"), nodetest.ID("n3")},

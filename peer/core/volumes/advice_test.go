@@ -13,7 +13,7 @@ import (
 )
 
 func TestPickCopy(t *testing.T) {
-	c := nodetest.NewPrimary(t, 2, "3", nil)
+	c := nodetest.NewPrimary(t, 2, nil)
 	c.Pass(time.Minute)
 	old, fresh := effect.ReplicaState{SnapshotTime: c.Now.Add(-time.Hour)}, effect.ReplicaState{SnapshotTime: c.Now}
 	damaged := effect.ReplicaState{SnapshotTime: c.Now, Damaged: true}

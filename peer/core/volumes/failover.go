@@ -128,12 +128,24 @@ func (m *Manager) promotionFlow(a action.Promote) *flow.Flow {
 		f.saveCandidacy(a.Volumes, attempt, inProgressPause)
 
 		err := f.promoteIfBest(a, &attempt)
+		if err != nil && !errors.Is(err, errMayBeStored) {
+			f.abandonFailover(a.Volumes)
+		}
+
 		f.saveCandidacy(a.Volumes, attempt, promotePause)
 		if err != nil {
 			m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
 				Info("cannot fail over volumes to this node yet")
 		}
 	})
+}
+
+// abandonFailover restores the copies that this attempt has promoted, or an earlier one that a crash has ended.
+func (f *volumeFlow) abandonFailover(volumes []string) {
+	if err := f.Do(effect.AbandonFailover{Volumes: volumes}); err != nil {
+		f.m.log.WithError(err).WithField("volumes", strings.Join(volumes, ", ")).
+			Info("cannot restore the copies after an abandoned failover yet")
+	}
 }
 
 // saveCandidacy saves the state of an attempt to promote the volumes, and schedules the next attempt.
@@ -170,11 +182,20 @@ func (f *volumeFlow) promoteIfBest(a action.Promote, attempt *candidacy) error {
 // errUnusable says that this node's copies could not be turned into plain volumes, so that other copies need not wait for them.
 var errUnusable = errors.New("cannot use the volume copies on this node")
 
+// errMayBeStored says that the records of a failover may have been stored in spite of the error, so that the volumes must stay promoted.
+var errMayBeStored = errors.New("cannot confirm that the failover was recorded")
+
 // promote performs a failover to this node. It collects votes, converts the local copies into regular volumes, collects votes again, and
 // records this node as the primary.
 func (f *volumeFlow) promote(a action.Promote) error {
 	if _, err := f.requestVotes(a.Volumes); err != nil {
 		return err
+	}
+
+	// An update by the old primary would revert the promotion.
+	for _, name := range a.Volumes {
+		f.m.failingOver[name] = true
+		defer delete(f.m.failingOver, name)
 	}
 
 	promotion := &effect.PromoteReplicas{Volumes: a.Volumes}
@@ -190,8 +211,14 @@ func (f *volumeFlow) promote(a action.Promote) error {
 	}
 
 	records := f.m.recordsForFailover(a.VolumeGroup, promotion.SnapshotTime, votes, f.Now)
-	_, err = f.StoreVolumes(records...)
-	return err
+	superseded, err := f.StoreVolumes(records...)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errMayBeStored, err)
+	}
+	if superseded {
+		return errors.New("the volume was moved by another operation")
+	}
+	return nil
 }
 
 // checkNewest compares the local copies of a volume group with those on other nodes. It returns an error if the local
@@ -338,6 +365,33 @@ func unconfirmedCopyOf(quorum *record.Quorum) *record.Quorum {
 		LeaseTime:   quorum.LeaseTime,
 		Unconfirmed: true,
 	}
+}
+
+// withdrawLostFailovers records this node's volumes as copies again if their failover has lost to that of another node. The next update by
+// the winner then restores them on the disk.
+func (m *Manager) withdrawLostFailovers(w *world.World) {
+	var names []string
+	for key, volume := range m.index.VolumeRecords {
+		if hasLostFailover(volume, m.primaryOf(key.Name)) && m.manages(w, volume) {
+			names = append(names, key.Name)
+		}
+	}
+
+	slices.Sort(names)
+	for _, name := range names {
+		replica, _ := m.replicaRecord(name, w.Node(m.self), w.Now)
+		replica.Failover = nil
+		replica.CopyDemand = nil
+		m.host.Put(replica.Record, w.Now)
+	}
+}
+
+// hasLostFailover reports whether a volume's failover was never confirmed, and another volume outranks it. Both may be nil.
+func hasLostFailover(volume, primary *record.Volume) bool {
+	if volume.Role() != record.RolePrimary || volume.Quorum == nil || !volume.Quorum.Unconfirmed {
+		return false
+	}
+	return primary.Role() == record.RolePrimary && primary.Priority > volume.Priority
 }
 
 // dueSnapshotTimes returns actions that publish the age of this node's copies, so that users can choose one to recover

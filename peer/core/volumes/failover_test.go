@@ -18,7 +18,7 @@ import (
 
 func TestFailoverOverrulesTheOldPrimary(t *testing.T) {
 	for bug, want := range map[planted.Bug]bool{planted.None: true, planted.YieldsToOldPrimary: false} {
-		c := nodetest.NewPrimary(t, 1, "3", nil)
+		c := nodetest.NewPrimary(t, 1, nil)
 		c.Plant(core.Faults{Bug: bug})
 		c.Pass(time.Minute)
 		promoted := volumes.Promoted{SnapshotTimes: map[string]time.Time{"data": c.Now}}
@@ -38,7 +38,7 @@ func TestFailoverOverrulesTheOldPrimary(t *testing.T) {
 
 func TestRoomIsWhatABidSays(t *testing.T) {
 	for bug, want := range map[planted.Bug]bool{planted.None: false, planted.PromotesUnfit: true} {
-		c := nodetest.NewPrimary(t, 1, "3", nil)
+		c := nodetest.NewPrimary(t, 1, nil)
 		c.Plant(core.Faults{Bug: bug})
 		if !c.Volumes.CanRunTasks([]string{"data"}, c.Now) {
 			t.Error("got no room for a task that needs nothing")

@@ -105,7 +105,7 @@ func recordsOfData(w *world.World, spec *api.Job) (data dataRecords) {
 }
 
 // removedUse returns the removed job of the same name if it wrote to the same data, and otherwise nil. It is remembered for only a
-// week, but also covers global jobs and the nodes of releases up to 0.8.0, which record no images.
+// week, but also covers global jobs and the volume records that releases up to 0.8.0 have stored, which have no images.
 func removedUse(w *world.World, spec *api.Job, data dataRecords) *record.Job {
 	removed := w.Index.Job(spec.Name)
 	if removed == nil || !removed.Removed {

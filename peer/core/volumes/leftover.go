@@ -22,7 +22,7 @@ func (m *Manager) withLeftoverBarred(removals []*record.Volume) []*record.Volume
 		return removals
 	}
 	if successor == record.PrimaryOf(before) && !record.LacksPrimary(before) {
-		return removals // an earlier release has let tasks use it again
+		return removals // in records that an earlier release has stored, tasks may use it again
 	}
 
 	next := *successor

@@ -101,6 +101,7 @@ type Manager struct {
 	fenceRetryAt   time.Time            // no such flow begins before this time, since the last one failed
 
 	candidacies map[string]candidacy // by volume: this node's tries to promote its copy
+	failingOver map[string]bool      // the volumes whose copies this node is promoting, until it has stored the records or given up
 	blocked     map[string]string    // see SetBlocked
 	demoteAt    map[string]time.Time // by volume: this node does not try to demote it before that time
 }
@@ -126,6 +127,7 @@ func New(cfg Config, host Host) *Manager {
 		collectingGrantsSince: cfg.Started,
 		fenceDeadlines:        map[string]time.Time{},
 		candidacies:           map[string]candidacy{},
+		failingOver:           map[string]bool{},
 		demoteAt:              map[string]time.Time{},
 	}
 }

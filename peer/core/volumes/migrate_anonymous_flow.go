@@ -144,7 +144,7 @@ func (m *Manager) isNameFree(w *world.World, key record.VolumeKey) bool {
 }
 
 // isUsedBySibling reports whether another slot of the same job also uses the named anonymous volume on this node.
-// Versions up to 0.5.0 gave all tasks of a service on one node the same volume.
+// Containers that releases up to 0.5.0 have created for a service on one node have the same volume.
 func (m *Manager) isUsedBySibling(key record.SlotKey, name string) bool {
 	for other, set := range m.index.Anonymous {
 		isSibling := other.Job == key.Job && other.Slot != key.Slot

@@ -1,9 +1,7 @@
 package volumes_test
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
@@ -20,7 +18,7 @@ import (
 
 func TestMoveSendsWhatTheTargetLacks(t *testing.T) {
 	for bug, want := range map[planted.Bug][]string{planted.None: {"data"}, planted.MovesAllOrNothing: nil} {
-		c := nodetest.NewPrimary(t, 0, "3", func(j *api.Job) {
+		c := nodetest.NewPrimary(t, 0, func(j *api.Job) {
 			j.Volumes = append(j.Volumes, api.Volume{Type: "volume", Source: "logs", Target: "/logs"})
 		})
 		c.Plant(core.Faults{Bug: bug})
@@ -36,16 +34,12 @@ func TestMoveSendsWhatTheTargetLacks(t *testing.T) {
 		if got := volumes.PlanMigration(w, k, nodetest.ID("n2")).Sent(); !slices.Equal(got, want) {
 			t.Errorf("bug %d: got %q sent, want %q", bug, got, want)
 		}
-		err = volumes.PlanMigration(w, k, nodetest.ID("n3")).Check(w)
-		if want := "n2 runs an older version of orch"; !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("got %v, want %q", err, want)
-		}
 	}
 }
 
 func TestVolumeOfAnEndedTaskIsNeeded(t *testing.T) {
 	for bug, want := range map[planted.Bug]int{planted.None: 1, planted.ForgetsIdleVolumes: 0} {
-		c := nodetest.NewPrimary(t, 0, "3", nil)
+		c := nodetest.NewPrimary(t, 0, nil)
 		c.Plant(core.Faults{Bug: bug})
 		c.ReportByStart(action.Report{Key: c.Table.Job("db").Slot(0), Epoch: 1, State: api.Stopped}, c.Now)
 		if got := len(policy.Moves(c.World(c.Now)).NeededOn(nodetest.ID("n1"))); got != want {

@@ -21,7 +21,7 @@ import (
 
 // A user who names no node for a task whose volumes orch can migrate is not told to copy them by hand.
 func TestMoveWithoutANode(t *testing.T) {
-	c := nodetest.NewPrimary(t, 0, "3", func(*api.Job) {})
+	c := nodetest.NewPrimary(t, 0, func(*api.Job) {})
 	_, err := c.Volumes.Move(c.Table.Job("db").Slot(0), api.Node{}, c.Now)
 	var got *api.Error
 	if want := "to move the task with its volumes, run: orch move db.0 NODE"; !errors.As(err, &got) || got.Hint != want {
@@ -31,7 +31,7 @@ func TestMoveWithoutANode(t *testing.T) {
 
 // The retry of an override finds that the task no longer waits. A move to its node would let it start on an empty volume.
 func TestEndWaitOfATaskThatDoesNotWait(t *testing.T) {
-	c := nodetest.NewPrimary(t, 0, "3", func(*api.Job) {})
+	c := nodetest.NewPrimary(t, 0, func(*api.Job) {})
 	key := c.Table.Job("db").Slot(0)
 	own := api.Node{ID: c.Table.Slot(key).Owner()}
 	if got, err := c.Volumes.EndWait(key, own, c.Now); len(got) > 0 || err != nil {
@@ -122,7 +122,7 @@ func TestOldCopiesAreNamed(t *testing.T) {
 }
 
 func TestMoveThatIsWrittenAgainIsOneMove(t *testing.T) {
-	c := nodetest.NewPrimary(t, 1, "3", nil)
+	c := nodetest.NewPrimary(t, 1, nil)
 	c.Pass(time.Minute)
 	c.SetAway("n1")
 	k, to := c.Table.Job("db").Slot(0), api.Node{ID: nodetest.ID("n2"), Name: "n2"}

@@ -20,7 +20,7 @@ func TestOriginOfAnEarlierReleaseIsCompleted(t *testing.T) {
 		"of another project": {"blog", false, ""},
 		"of no project":      {"", false, ""},
 	} {
-		n := nodetest.NewPrimary(t, 0, "3", func(j *api.Job) {
+		n := nodetest.NewPrimary(t, 0, func(j *api.Job) {
 			j.Labels = map[string]string{api.LabelProject: "shop"}
 			j.Volumes[0].External = c.external
 		})

@@ -25,7 +25,7 @@ func readerOfData() api.Job {
 
 func TestReaderKeepsTheRecordOfAReplica(t *testing.T) {
 	for bug, want := range map[planted.Bug]int{planted.None: 0, planted.ReadersReplaceReplicas: 1} {
-		c := nodetest.NewPrimary(t, 1, "3", nil)
+		c := nodetest.NewPrimary(t, 1, nil)
 		c.Plant(core.Faults{Bug: bug})
 		c.Pass(time.Minute)
 		c.Volumes.SetEngine("engineofn2") // which has the replica
@@ -44,7 +44,7 @@ func TestReaderKeepsTheRecordOfAReplica(t *testing.T) {
 
 func TestReaderGivesUpOnlyItsOwnReplicas(t *testing.T) {
 	for bug, want := range map[planted.Bug]int{planted.None: 1, planted.ReadersLowerDemand: 0} {
-		c := nodetest.NewPrimary(t, 1, "3", nil)
+		c := nodetest.NewPrimary(t, 1, nil)
 		c.Plant(core.Faults{Bug: bug})
 		c.Pass(time.Minute)
 		r, err := nodetest.NextRecord(c.Core, change.Remove("db", api.WriteOptions{}), c.Now)

@@ -217,6 +217,11 @@ func (m *Manager) AcceptsReplica(volume string, sender api.NodeID, now time.Time
 		return 0, false
 	}
 
+	// The record that makes this node the primary may be about to be stored.
+	if m.failingOver[volume] {
+		return 0, false
+	}
+
 	// Receiving a snapshot converts a copy that an older version of orch wrote. An upgrade rolls back to that version
 	// if the node does not become ready, so accept nothing until then.
 	w := m.host.World(now)

@@ -239,7 +239,7 @@ func (m *Manager) replicaRecordsAfterUpdate(engine string, incarnations map[stri
 			// The engine may have reused an existing volume with the same name.
 			next.Incarnation = reported
 		} else if old.TasksMovedAway() {
-			// An older version of orch demoted this adopted volume without recording the adoption.
+			// An earlier release has stored the record of this adopted volume without its origin.
 			next.Origin = api.OriginAdopted
 		}
 

@@ -2,7 +2,6 @@ package warnings
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/domains"
@@ -20,44 +19,6 @@ func (w Write) domainNames() (names []string) {
 	return slices.Compact(names)
 }
 
-// changesDomains reports whether the write changes which paths the job serves, or their rules.
-func (w Write) changesDomains() bool {
-	old, next := w.oldSpec(), &w.Next.Spec
-	if w.Next.Removed {
-		return len(old.Domains) > 0
-	}
-	return !slices.Equal(old.Domains, next.Domains) || !slices.Equal(old.GuardedPaths(), next.GuardedPaths())
-}
-
-// lostGuards warns of the paths that lose an access rule. They can be those of other jobs, which inherit the rule or take over the path.
-func (w Write) lostGuards() (warnings []api.Warning) {
-	if !w.changesDomains() {
-		return nil
-	}
-
-	jobsOfDomains := func(view *world.World) []api.Job {
-		var jobs []*record.Job
-		for _, name := range w.domainNames() {
-			_, parent, _ := strings.Cut(name, ".")
-			jobs = append(jobs, view.Index.Find(index.ByDomain, name)...)
-			jobs = append(jobs, view.Index.Find(index.ByDomain, "*."+parent)...)
-		}
-		return distinctSpecs(jobs)
-	}
-	hasGuards := func(job api.Job) bool {
-		return slices.ContainsFunc(job.Domains, api.Domain.Guarded) || len(job.GuardedPaths()) > 0
-	}
-	before := jobsOfDomains(w.World())
-	if !slices.ContainsFunc(before, hasGuards) {
-		return nil
-	}
-
-	for _, lost := range domains.LostGuards(before, jobsOfDomains(w.after())) {
-		warnings = append(warnings, one(api.WarnGuardLost, lost.Path, lost.String(), "")...)
-	}
-	return warnings
-}
-
 // distinctSpecs returns the specification of each job once. It reorders jobs.
 func distinctSpecs(jobs []*record.Job) (specs []api.Job) {
 	slices.SortFunc(jobs, record.CompareJobs)
@@ -71,7 +32,8 @@ func distinctSpecs(jobs []*record.Job) (specs []api.Job) {
 func (w Write) domainAccess() []api.Warning {
 	old, next := w.oldSpec(), &w.Next.Spec
 	samePorts := slices.Equal(old.Ports, next.Ports) && slices.Equal(old.HostNamespaces, next.HostNamespaces) && old.Driver == next.Driver
-	if w.Next.Removed || len(next.Domains) == 0 || samePorts && !w.changesDomains() && !w.starts() {
+	sameDomains := slices.Equal(old.Domains, next.Domains)
+	if w.Next.Removed || len(next.Domains) == 0 || samePorts && sameDomains && !w.starts() {
 		return nil
 	}
 

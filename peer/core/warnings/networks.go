@@ -102,7 +102,10 @@ func NotIsolated(name string) api.Warning {
 func (w Write) openCluster() []api.Warning {
 	old, next := w.oldSpec(), &w.Next.Spec
 	sameNetworks := slices.Equal(old.Networks(), next.Networks()) && slices.Equal(old.InternalNetworks(), next.InternalNetworks())
-	if !DeclaresNetworks(*next) || w.Old != nil && sameNetworks || w.World().Index.Isolation.Isolated {
+	if !DeclaresNetworks(*next) || w.Old != nil && sameNetworks {
+		return nil
+	}
+	if setting := &w.World().Index.Isolation; setting.Isolated || setting.IsChosen() {
 		return nil
 	}
 	return []api.Warning{NotIsolated(next.Name)}

@@ -35,7 +35,6 @@ var checks = []func(Write) []api.Warning{
 	Write.otherProject,
 	Write.otherOrigin,
 	Write.lockedProject,
-	Write.lostGuards,
 	Write.domainAccess,
 	Write.lostLogins,
 	Write.takenNames,

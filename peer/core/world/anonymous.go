@@ -104,8 +104,8 @@ func (w *World) InheritableAnonymous(spec *api.Job, key record.SlotKey) *record.
 	})
 }
 
-// isSetOutdated reports whether the task has run on another node since its anonymous volumes were recorded.
-// Older versions of orch move tasks without updating that record. The attempt may be nil.
+// isSetOutdated reports whether the task has run on another node since its anonymous volumes were recorded. Earlier releases have moved
+// tasks without updating that record. The attempt may be nil.
 func isSetOutdated(set *record.AnonymousSet, task *record.Assignment) bool {
 	if task == nil || task.StartedAt.IsZero() {
 		return false

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"math/big"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
@@ -57,8 +58,10 @@ func (w *World) ConflictOn(node api.NodeID, task NewTask, tasksOf func(*record.J
 	if len(spec.HostPorts()) == 0 {
 		return NoConflict
 	}
+
+	ports := hostPortsOf(spec)
 	for other := range w.Index.With(index.Ports).Values() {
-		if sharesHostPort(spec, &other.Spec) && tasksOf(other) > 0 {
+		if ports.conflictIn(&other.Spec) != nil && tasksOf(other) > 0 {
 			return PortConflict
 		}
 	}
@@ -85,7 +88,32 @@ func (t NewTask) nodeLimit() int {
 
 // sharesHostPort reports whether the jobs have conflicting host ports.
 func sharesHostPort(a, b *api.Job) bool {
-	return slices.ContainsFunc(a.HostPorts(), func(port api.Port) bool { return slices.ContainsFunc(b.HostPorts(), port.Collides) })
+	return len(b.Ports) > 0 && hostPortsOf(a).conflictIn(b) != nil
+}
+
+// hostPorts are the host ports of a job, prepared for comparisons with many other jobs.
+type hostPorts struct {
+	all     []api.Port
+	numbers big.Int // has a bit for each port number
+}
+
+func hostPortsOf(spec *api.Job) *hostPorts {
+	ports := &hostPorts{all: spec.HostPorts()}
+	for _, port := range ports.all {
+		ports.numbers.SetBit(&ports.numbers, int(uint16(port.Published)), 1)
+	}
+	return ports
+}
+
+// conflictIn returns the first host port of the other job that conflicts with one of these, or nil.
+func (p *hostPorts) conflictIn(other *api.Job) *api.Port {
+	for i := range other.Ports {
+		port := &other.Ports[i]
+		if p.numbers.Bit(int(uint16(port.Published))) == 1 && !port.Ingress() && slices.ContainsFunc(p.all, port.Collides) {
+			return port
+		}
+	}
+	return nil
 }
 
 // LiveTasksOn counts the live tasks of a job that the table shows on a node.

@@ -130,17 +130,18 @@ func (w *World) WhyNodeTooOld(node *Node, slots ...record.SlotKey) *reason.Reaso
 // WhyPortTaken returns a reason if another job's task on the node already uses a host port that this job needs.
 // Otherwise it returns nil.
 func (w *World) WhyPortTaken(node *Node, job *record.Job) *reason.Reason {
-	for _, port := range job.Spec.HostPorts() {
-		for other := range w.Index.With(index.Ports).Values() {
-			if other.Spec.Name == job.Spec.Name {
-				continue
-			}
-			if !slices.ContainsFunc(other.Spec.HostPorts(), port.Collides) {
-				continue
-			}
-			if task := liveTaskOn(w, other, node); task != nil {
-				return reason.New(reason.PortTakenBy, task.Key, port.Published)
-			}
+	ports := hostPortsOf(&job.Spec)
+	if len(ports.all) == 0 {
+		return nil
+	}
+
+	for other := range w.Index.With(index.Ports).Values() {
+		port := ports.conflictIn(&other.Spec)
+		if port == nil || other.Spec.Name == job.Spec.Name {
+			continue
+		}
+		if task := liveTaskOn(w, other, node); task != nil {
+			return reason.New(reason.PortTakenBy, task.Key, port.Published)
 		}
 	}
 	return nil

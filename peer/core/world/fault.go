@@ -1,15 +1,18 @@
 package world
 
 import (
+	"cmp"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// A node that fails a self-test reports the affected drivers as lost, so all rules for a hung engine
-// apply, even on older nodes. This file has what a known fault adds to those rules.
+// A node that fails a self-test reports the affected drivers as lost, so all rules for a hung engine apply. This file has what a known
+// fault adds to those rules.
 
 // A Fault is the self-test that a node fails, or "". It is a single letter because it is gossiped.
 type Fault string
@@ -53,6 +56,16 @@ const sharedFaultWait = 20 * time.Second
 func (n *Node) HasFaultFor(job *record.Job) bool {
 	_, lost := n.LostDrivers[job.Spec.Driver]
 	return lost && n.Fault != ""
+}
+
+// WhyCannotFilter returns the cause if the node runs no containers because it cannot enforce isolation, and "" otherwise. The cause comes
+// from gossiped text, so it is only for messages.
+func (n *Node) WhyCannotFilter(driver string) string {
+	cause, found := strings.CutPrefix(n.DriverErrors, driver+": "+reason.FilterFault)
+	if !found {
+		return ""
+	}
+	return cmp.Or(strings.TrimPrefix(cause, ": "), "see orch status")
 }
 
 // DriverDownSince returns since when the node cannot stop the driver's tasks or read their volumes. A lost task network prevents neither,

@@ -263,7 +263,7 @@ func (w *World) preferredNodeOfSlot(job *record.Job, key record.SlotKey) *Holder
 		return holder
 	}
 
-	// Older versions of orch keep no separate record of anonymous volumes.
+	// Earlier releases have stored no separate record of anonymous volumes.
 	paths := w.LegacyAnonymousPaths(job, task)
 	if len(paths) == 0 || !w.mayStay(job, task) {
 		return nil

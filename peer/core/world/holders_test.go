@@ -28,7 +28,7 @@ func TestOnlyTheNodeThatMayStillWriteTakesTheSlot(t *testing.T) {
 		v := nodetest.NewVolumeNode(t)
 		spec := v.Table.Job("db").Spec
 		spec.OnPartition, spec.Volumes = tt.partition, []api.Volume{nodetest.CIFS("10.0.0.1", "x")}
-		r, err := nodetest.NextRecord(v.Core, change.Replace(spec, api.WriteOptions{Format: api.FormatThree}), v.Now)
+		r, err := nodetest.NextRecord(v.Core, change.Replace(spec, api.WriteOptions{}), v.Now)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -59,7 +59,7 @@ func TestADriverOfTheNodeHoldsItsTask(t *testing.T) {
 	v := nodetest.NewVolumeNode(t)
 	spec := v.Table.Job("db").Spec
 	spec.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/data", Driver: "local-persist"}}
-	r, err := nodetest.NextRecord(v.Core, change.Replace(spec, api.WriteOptions{Format: api.FormatThree}), v.Now)
+	r, err := nodetest.NextRecord(v.Core, change.Replace(spec, api.WriteOptions{}), v.Now)
 	if err != nil {
 		t.Fatal(err)
 	}

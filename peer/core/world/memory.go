@@ -74,6 +74,32 @@ func (w *World) VacancyOf(key record.SlotKey) *Vacancy {
 	return nil
 }
 
+// VacancyFor returns the vacancy that explains why a wanted slot waits, or nil. In a large job, only the first slots that were never placed
+// have vacancies, and the later ones wait for the same reason.
+func (w *World) VacancyFor(job *record.Job, key record.SlotKey) *Vacancy {
+	if vacancy := w.VacancyOf(key); vacancy != nil || w.AssignmentOf(key) != nil || job.Lifecycle().Global {
+		return vacancy
+	}
+	return w.VacancyOf(job.Slot(w.firstUnplacedSlot(job)))
+}
+
+// firstUnplacedSlot returns the lowest number of a slot without a record. The job must not be global.
+func (w *World) firstUnplacedSlot(job *record.Job) int {
+	if slot, known := w.firstUnplaced[job]; known {
+		return slot
+	}
+	if w.firstUnplaced == nil {
+		w.firstUnplaced = map[*record.Job]int{}
+	}
+
+	slot := 0
+	for job.WantsSlot(slot) && w.AssignmentOf(job.Slot(slot)) != nil {
+		slot++
+	}
+	w.firstUnplaced[job] = slot
+	return slot
+}
+
 // A BlockedMove explains why a task that should be moved or replaced is still in place: no node accepted it in the last auction. Only the job's
 // coordinator has this information.
 type BlockedMove struct {

@@ -31,20 +31,20 @@ func TestAppendRendezvous(t *testing.T) {
 	})
 }
 
-// Older releases sort all nodes, so the lazy rank must agree with that order while nodes come and go.
+// The lazy rank must agree with the order of all nodes, while nodes come and go.
 func TestOwnRankAgreesWithRanks(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		ids := drawNodeIDs(t)
-		job := &record.Job{Spec: api.Job{Name: "web"}, Format: api.FormatFour}
+		job := &record.Job{Spec: api.Job{Name: "web"}, Format: record.Format + 1}
 		w := &world.World{Self: ids[0], Nodes: map[api.NodeID]*world.Node{}, RankCache: new(world.RankCache)}
 		for _, id := range ids {
-			w.Nodes[id] = &world.Node{ID: id, Alive: true, State: world.StateReady, ReadsFormat: api.FormatFour}
+			w.Nodes[id] = &world.Node{ID: id, Alive: true, State: world.StateReady, ReadsFormat: record.Format + 1}
 		}
 
 		for range 10 {
 			node := w.Nodes[rapid.SampledFrom(ids).Draw(t, "node")]
 			node.Alive = rapid.Bool().Draw(t, "alive")
-			node.ReadsFormat = rapid.IntRange(api.FormatThree, api.FormatFour).Draw(t, "format")
+			node.ReadsFormat = rapid.IntRange(record.Format, record.Format+1).Draw(t, "format")
 			w.RankCache.Begin()
 
 			ranks := w.Ranks(job)

@@ -82,6 +82,9 @@ func whyNoDriver(node *Node, job *record.Job) *reason.Reason {
 	if node.HasFaultFor(job) && node.Fault.IsOutsideEngine() {
 		return reason.New(reason.FailedSelfTest, node.Fault.Subject())
 	}
+	if why := node.WhyCannotFilter(driver); why != "" {
+		return reason.New(reason.CannotFilter, why)
+	}
 	if _, lost := node.LostDrivers[driver]; lost {
 		return reason.New(reason.DriverUnavailable, driver)
 	}

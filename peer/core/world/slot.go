@@ -414,7 +414,7 @@ func (w *World) MayReclaim(job *record.Job, superseded *record.Assignment) bool 
 
 	// Simulate the result in a copy of the world. Reclaim the task only if the scheduler would then leave it here.
 	reclaimed := *w
-	reclaimed.OverNodeLimit = nil // this cache depends on AssignmentOf
+	reclaimed.OverNodeLimit, reclaimed.provenVersions, reclaimed.firstUnplaced = nil, nil, nil // these caches depend on AssignmentOf
 	reclaimed.AssignmentOf = func(slot record.SlotKey) *record.Assignment {
 		if slot == key {
 			return superseded

@@ -25,7 +25,7 @@ func TestMovedToCopyWaitsForNobody(t *testing.T) {
 		{"three members", true, []string{"n4"}, world.Undecided},
 		{"nobody has moved it", false, []string{"n3", "n4"}, world.Undecided},
 	} {
-		c := nodetest.NewPrimary(t, 1, "3", func(j *api.Job) { j.FailoverAfter = api.Duration(2 * time.Minute) })
+		c := nodetest.NewPrimary(t, 1, func(j *api.Job) { j.FailoverAfter = api.Duration(2 * time.Minute) })
 		w, j := c.World(c.Now), c.Table.Job("db")
 		*w.Nodes[nodetest.ID("n1")] = world.Node{Member: true, AbsentSince: c.Now}
 		for _, name := range tt.without {

@@ -15,7 +15,7 @@ import (
 // have lost their services' tasks. It also returns the services that are then down, sorted by name.
 func (w *World) AssumingLoss(suspect api.NodeID) (*World, []string) {
 	assumed := *w
-	assumed.OverNodeLimit = nil // this cache depends on AssignmentOf
+	assumed.OverNodeLimit, assumed.provenVersions, assumed.firstUnplaced = nil, nil, nil // these caches depend on AssignmentOf
 	assumed.Nodes = maps.Clone(w.Nodes)
 
 	var affected []string

@@ -62,6 +62,11 @@ type World struct {
 	globalNodes   map[int]api.NodeID           // the node of each slot number of global jobs; nil until first needed
 	globalOrder   []int                        // the keys of globalNodes, sorted
 	occupied      map[api.NodeID]bool          // the results of HasReplicatedTasks; nil until first needed
+	firstUnplaced map[*record.Job]int          // the results of firstUnplacedSlot; nil until first needed
+
+	// Caches of answers that are needed for each task of a job, and visit all its tasks. Only jobs with manyTasks have entries.
+	volumeGroups   map[*record.Job]record.VolumeGroup // the results of VolumeGroupOf; nil until first needed
+	provenVersions map[*record.Job]bool               // the results of isVersionProven; nil until first needed
 
 	footprints map[*record.Job]*footprint // by job with an anti-affinity group; nil until first needed
 
@@ -112,6 +117,9 @@ func NotReadyError(node string, why *reason.Reason) error {
 		return nil
 	}
 	err := api.Errorf(api.NotReady, "node %s is not ready: %s", node, why)
+	if why.Is(reason.WasRemoved) {
+		return err.WithHint(reason.TryRejoining) // waiting does not help
+	}
 	err.RetryAfter = time.Second
 	return err
 }
@@ -136,3 +144,6 @@ type TableLoss struct {
 	Dir         string    // the node's data directory
 	DamagedFile string    // the path under which the damaged file is kept, or ""
 }
+
+// manyTasks is the number of tasks from which a World caches answers about a whole job.
+const manyTasks = 100

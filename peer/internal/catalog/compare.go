@@ -203,10 +203,9 @@ func (c comparison) successorOf(r Held) (Held, bool) {
 	return newest, len(others) == len(c.tagged) || !newest.Created.Before(r.Created)
 }
 
-// isSame reports whether the tagged image t is the running image r, and whether that is known.
-// Engines may give one image different IDs, so images are told apart by their content. Nodes of
-// 0.5.0 do not report the content, so the time of the build has to do. An incomplete image has
-// neither.
+// isSame reports whether the tagged image t is the running image r, and whether that is known. Engines may give one image different IDs, so
+// images are told apart by their content. If the content is unknown, as it may be for an image from a registry, the time of the build
+// decides. An incomplete image has neither.
 func (c comparison) isSame(t, r Held) (same, known bool) {
 	switch {
 	case t.Content != "" && r.Content != "":

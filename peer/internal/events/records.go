@@ -113,6 +113,14 @@ func tasksOf(j api.Job) string {
 	return strconv.Itoa(j.Replicas) + " replicas"
 }
 
+// wasTimerReset reports whether the schedule has moved the time of the last run by itself. That time also moves when a user's new schedule
+// is reapplied after a concurrent run, which is no reset.
+func wasTimerReset(before, after record.Timer) bool {
+	isAutomatic := after.BasedOn != (gossip.Stamp{})
+	lastRun := after.LastRunOverride
+	return isAutomatic && !lastRun.Equal(before.LastRunOverride) && !lastRun.Equal(after.ChangedAt)
+}
+
 // whatChanged returns how a version differs from the one before, in words.
 func whatChanged(before, after *record.Job) string {
 	if after.Rollback != nil {
@@ -121,7 +129,7 @@ func whatChanged(before, after *record.Job) string {
 	if skipped := after.Timer.LastSkipped; !skipped.IsZero() && !skipped.Equal(before.Timer.LastSkipped) {
 		return fmt.Sprintf("skipped the run scheduled for %s because the previous run is still in progress", skipped.UTC().Format(time.RFC3339))
 	}
-	if after.Timer.BasedOn != (gossip.Stamp{}) && !after.Timer.LastRunOverride.Equal(before.Timer.LastRunOverride) {
+	if wasTimerReset(before.Timer, after.Timer) {
 		return "resumed its schedule after a clock error"
 	}
 	var words []string

@@ -15,6 +15,7 @@ import (
 const (
 	attemptsKept  = 8      // of one slot
 	historiesKept = 10_000 // slots
+	evictionTries = 8      // histories that are examined to make room for a new one
 )
 
 // slotHistory is what this node has seen of a slot beside its record.
@@ -30,20 +31,25 @@ type loss struct {
 	since time.Time // when the node was declared dead
 }
 
-// history returns the history of a slot, or adds an empty one. If there are too many, it drops that of a slot which is not vacant.
+// history returns the history of a slot, or adds an empty one. If there are too many, it drops some of slots which are not vacant.
+// The search for those is bounded, because all slots may be vacant.
 func (t *Tracker) history(k record.SlotKey) *slotHistory {
 	s := t.slots[k]
 	if s != nil {
 		return s
 	}
+
+	tries := 0
 	for other, s := range t.slots {
-		if len(t.slots) < historiesKept {
+		if len(t.slots) < historiesKept || tries == evictionTries {
 			break
 		}
+		tries++
 		if s.vacancy == nil {
 			delete(t.slots, other)
 		}
 	}
+
 	s = &slotHistory{}
 	t.slots[k] = s
 	return s

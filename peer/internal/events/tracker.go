@@ -206,7 +206,7 @@ func (t *Tracker) addUnservedEvents(w *world.World) {
 		if s.vacancy != nil {
 			before = *s.vacancy
 		}
-		some, is := t.builder.Vacant(before, t.vacantSlot(w, k, m.Vacancy), w.Now)
+		some, is := t.vacancyEvents(w, k, before)
 		out = append(out, some...)
 		if s.vacancy == nil || len(some) > 0 {
 			t.cfg.Revisions.Bump(k.Job)
@@ -233,14 +233,27 @@ func (t *Tracker) addUnservedEvents(w *world.World) {
 	t.cfg.Log.Add(w.Now, out...)
 }
 
-// vacantSlot describes a slot that no node serves.
+// vacancyEvents calls [Builder.Vacant] for a slot. Why the slot waits is costly to find out, so that happens only for a new event.
+func (t *Tracker) vacancyEvents(w *world.World, k record.SlotKey, before VacancyEvent) ([]api.Event, VacancyEvent) {
+	slot := t.vacantSlot(w, k, w.VacancyOf(k))
+	some, is := t.builder.Vacant(before, slot, w.Now)
+	j := t.cfg.Core.Table.Job(k.Job)
+	if len(some) == 0 || slot.Gone || j == nil {
+		return some, is
+	}
+
+	slot.Why = status.WhyWaits(w, j, k).String()
+	return t.builder.Vacant(before, slot, w.Now)
+}
+
+// vacantSlot describes a slot that no node serves. It has a reason only if the slot's node is gone.
 func (t *Tracker) vacantSlot(w *world.World, k record.SlotKey, v *world.Vacancy) VacantSlot {
 	o := VacantSlot{Key: k, Record: w.AssignmentOf(k), Since: v.Since}
 	j := t.cfg.Core.Table.Job(k.Job)
 	if j == nil {
 		return o
 	}
-	o.Version, o.Why = j.Version(), status.WhyWaits(w, j, k).String()
+	o.Version = j.Version()
 	if a := o.Record; a != nil && !a.State.Final() {
 		o.OwnerFlaps = t.nodes[a.Owner()].Flaps
 		if status.TaskState(w, j, k) == api.Lost {

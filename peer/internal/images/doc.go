@@ -6,7 +6,7 @@
 // connection of package tunnel. It is stored in a file, checked, and only then given to the engine.
 //
 // The receiver reports how many of the image's lowest layers it has, and the sender leaves these out. If the receiving engine cannot use
-// that archive, the whole image follows. Nodes of 0.5.0 and earlier always send and receive whole images.
+// that archive, the whole image follows.
 //
 // Image stores give the same image different IDs, and a job pins the ID of the node that has stored it. So images are compared by their
 // content, and the nodes that have one tell each other their IDs for it: see ids.go.

@@ -94,7 +94,7 @@ type findRequest struct {
 
 type findResponse struct {
 	Image    *runtime.Image `json:"image,omitempty"`
-	Ordinary bool           `json:"ordinary,omitempty"` // the image is no standby copy; nodes of 0.8.0 and earlier do not tell
+	Ordinary bool           `json:"ordinary,omitempty"` // the image is no standby copy
 }
 
 // Find asks nodes at the same time whether they have an image for the processor of this one. The

@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// This file repeats a step that has found the disk full, after standby copies have been removed for it.
+// This file has standby copies removed for a step that needs their space, and repeats the step if it has found the disk full.
 
 // fullDisk matches an engine's message for a full disk. An engine sends only text, and may add more after the cause.
 var fullDisk = regexp.MustCompile(`(?i)no space left on device|disk quota exceeded|database or disk is full`)
@@ -31,6 +31,8 @@ func (e noRoomError) Unwrap() []error { return []error{e.error, syscall.ENOSPC} 
 type RoomMaker interface {
 	// MakeRoom frees what it can. It may try harder if Freed still returns seen.
 	MakeRoom(ctx context.Context, seen int64)
+	// WatchDisk frees space as soon as the disk gets low, until stop is called.
+	WatchDisk(ctx context.Context) (stop func())
 	// Freed returns a number that grows whenever space is freed.
 	Freed() int64
 }
@@ -48,7 +50,9 @@ func (i *Images) WithRoom(ctx context.Context, step func() error) error {
 	maker := *i.roomMaker.Load()
 	for {
 		seen := maker.Freed()
+		stop := maker.WatchDisk(ctx)
 		err := step()
+		stop()
 		if !IsFull(err) {
 			return err
 		}

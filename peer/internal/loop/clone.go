@@ -131,8 +131,8 @@ func (l *Loop) markAsClone(verdict cloneVerdict) bool {
 	return true
 }
 
-// stopCloned stops the containers that must not run because this agent is a clone. The same tasks may also be running on the original host.
-// The stopped containers are kept, with their logs and volumes.
+// stopCloned stops the containers that must not run because this agent is a clone, or its node is banned. The same tasks may also be
+// running on another host. The stopped containers are kept, with their logs and volumes.
 func (l *Loop) stopCloned(ctx context.Context) {
 	containers := state.Get(l.state, func(c *core.Core) []action.Container { return c.CloneCheck.ContainersToStop() })
 	containers = slices.DeleteFunc(containers, l.belongsToOriginal)
@@ -144,7 +144,7 @@ func (l *Loop) stopCloned(ctx context.Context) {
 	stopping.Wait()
 }
 
-// stopClonedContainer stops one container of a clone. A failure is only logged, because the next check tries again.
+// stopClonedContainer stops one container of a clone or a banned node. A failure is only logged, because the next check tries again.
 func (l *Loop) stopClonedContainer(ctx context.Context, container action.Container) {
 	log := l.log.WithField("task", container.Labels.Task().String())
 	grace := time.Duration(container.Labels.StopTimeout)
@@ -153,11 +153,11 @@ func (l *Loop) stopClonedContainer(ctx context.Context, container action.Contain
 
 	err := l.state.Drivers[container.Driver].Stop(ctx, container.ID, grace)
 	if err != nil && !errors.Is(err, runtime.ErrNotFound) {
-		log.WithError(err).Warn("failed to stop a task on this cloned host, trying again")
+		log.WithError(err).Warn("failed to stop a task that may also be running on another host, trying again")
 		return
 	}
 
-	log.Warn("stopped a task on this cloned host because the task may also be running on the original host")
+	log.Warn("stopped a task because it may also be running on another host; its data is kept")
 	state.Signal(l.relist)
 }
 

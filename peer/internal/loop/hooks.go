@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/sanitize"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 )
 
@@ -34,21 +35,21 @@ func (w *worker) runHook(ctx context.Context, e effect.RunHooks, hook api.Hook) 
 	if err := hook.Exec().Validate(); err != nil {
 		return err
 	}
-	program := hook.Command[0]
+	program := sanitize.Program(hook.Command)
 
 	var output tailBuffer
 	driver := w.state.Drivers[e.Container.Driver]
 	exit, err := driver.Exec(ctx, e.Container.ID, hook.Exec(), api.ExecClient{Stdout: &output, Stderr: &output})
 	if err != nil {
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			return fmt.Errorf("%.80s timed out after %s", program, e.Within)
+			return fmt.Errorf("%s timed out after %s", program, e.Within)
 		}
-		return fmt.Errorf("%.80s: %w", program, err)
+		return fmt.Errorf("%s: %w", program, err)
 	}
 
 	if exit.ExitCode != 0 {
 		detail := cmp.Or(exit.Reason, output.String(), "no output")
-		return fmt.Errorf("%.80s exited with code %d: %s", program, exit.ExitCode, detail)
+		return fmt.Errorf("%s exited with code %d: %s", program, exit.ExitCode, detail)
 	}
 	return nil
 }

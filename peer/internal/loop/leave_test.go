@@ -97,7 +97,7 @@ func TestClusterFreeze(t *testing.T) {
 		c.Did(asked.Agent.RemoveNode(t.Context(), owner.Name))
 		took := c.Within(time.Minute, "the lost tasks run elsewhere", peertest.Running(5, "web", c.Rest(owner)...))
 		t.Logf("the tasks run %v after the node was removed", took)
-		owner.Start()
+		owner.Join(asked)
 		c.Settle(time.Minute, c.Nodes...)
 		owner = c.OwnerOf("web.0")
 		testkit.Must(t, owner.Agent.Leave(t.Context(), false))

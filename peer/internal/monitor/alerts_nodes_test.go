@@ -271,7 +271,8 @@ func TestClusterAlertsOfAlarms(t *testing.T) {
 			n.DamageTable(func([]byte) []byte { return nil })
 		}
 		c.RestartAll()
-		c.Within(2*time.Minute, "all name the tables", listOnly(all, "table_lost node n0", "table_lost node n1"))
+		c.Within(2*time.Minute, "all name the tables", listOnly(all, "cluster_open cluster", "table_lost node n0", "table_lost node n1"))
+		c.Did(all[0].Agent.SetIsolation(t.Context(), api.Isolation{Isolated: new(true)})) // nodes without containers keep no policy
 		for _, n := range all {
 			testkit.Must(t, os.Remove(filepath.Join(n.DataDir, "table.lost")))
 		}
@@ -292,7 +293,7 @@ func TestClusterAlertOfJobsSetAside(t *testing.T) {
 		c.RemoveJob(asked, "old")
 		c.Did(asked.Agent.RemoveNode(t.Context(), away.Name))
 		time.Sleep(c.Retention + 2*time.Minute)
-		c.RestartAll()
+		away.Join(asked)
 		c.Within(2*time.Minute, "all name the job", listOnly(c.Nodes, "jobs_set_aside node n2: node n2 was down for a long time "+
 			"and has set aside jobs that are unknown to the other nodes: old [orch recover --node n2]"))
 		c.Did(asked.Agent.Restore(t.Context(), away.Name, api.Restoring{Job: "old"}, api.WriteOptions{}))
@@ -316,20 +317,16 @@ func TestClusterAlertOfFullTable(t *testing.T) {
 	})
 }
 
-// While nothing changes, no node sends a report, however often users ask. One of an earlier release is asked once.
+// While nothing changes, no node sends a report, however often users ask.
 func TestClusterReportsOnlyChanges(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 4}, func(t *testing.T, c *peertest.Cluster) {
 		c.Within(time.Minute, "all is well", listOnly(c.Nodes))
 		c.Pass(10 * time.Second)
-		var got, refused atomic.Int64
-		counts, old, rest := c.Nodes[0].Agent, c.Nodes[3], c.Nodes[:3]
+		var got atomic.Int64
+		counts := c.Nodes[0].Agent
 		rpc.Report.Handle(counts.State().RPC, func(context.Context, alerts.Report) (alerts.Report, error) {
 			got.Add(1)
 			return alerts.Report{Boot: counts.Boot, Seq: 1}, nil
-		})
-		rpc.Report.Handle(old.Agent.State().RPC, func(context.Context, alerts.Report) (alerts.Report, error) {
-			refused.Add(1)
-			return alerts.Report{}, api.Errorf(api.BadRequest, "node %s does not know the question %q", old.Name, rpc.Report)
 		})
 		keeps(c, 2*time.Minute, "all is well", listOnly(c.Nodes))
 		c.Holds("no report is sent", peertest.Is(got.Load, 0))
@@ -338,9 +335,8 @@ func TestClusterReportsOnlyChanges(t *testing.T) {
 			c.Nodes[1].Agent.SetDisk(world.Disk{Free: (900 - 5*second) << 20, Size: 10 << 30})
 			c.Pass(time.Second)
 		}
-		c.Holds("the others name the disk", listOnly(rest[1:], "disk_low node n1"))
+		c.Holds("the others name the disk", listOnly(c.Nodes[1:], "disk_low node n1"))
 		c.Holds("one report is sent each half minute", peertest.Is(got.Load, 4))
-		c.Holds("the earlier release is asked once", peertest.Is(refused.Load, 1))
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
@@ -51,15 +52,17 @@ func (m *machine) look(w *world.World) []alerts.Condition {
 	var sample world.MemorySample
 	var local alerts.LocalObservations
 	var listing action.Listing
+	var reserved api.Resources
 	m.state.Read(func(c *core.Core) {
 		data, listing = c.Machine.Disk(), c.Machine.Listing()
 		sample = c.Usage.MemorySample(w.Now)
 		local = m.state.Local(c, m.services)
+		reserved = c.Table.ReservedOn(w.Self) // a snapshot must not read this
 	})
 	m.noteVersions(w)
 	found := local.Conditions(w)
 	found = append(found, m.memory.Observe(sample, m.state.Config.Capacity.Memory, listing, w.Now)...)
-	found = append(found, alerts.ExceedsCapacity(w, m.state.Config.Capacity)...)
+	found = append(found, alerts.ExceedsCapacity(reserved, m.state.Config.Capacity)...)
 	found = append(found, alerts.FinishingConditions(w)...)
 	for _, source := range m.sources {
 		found = append(found, source()...)

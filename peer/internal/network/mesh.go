@@ -106,6 +106,7 @@ func (n *Network) joinContainer(ctx context.Context, job api.Job, spec *runtime.
 	ctx, cancel := context.WithTimeout(ctx, enforcer.NetworkWait)
 	defer cancel()
 	at, err := n.mesh.Prepare(ctx, job.Project())
+	n.AwaitPrediction(ctx)
 	if errors.Is(err, runtime.ErrNoNetwork) && !n.state.View().Index.Isolation.Isolated {
 		return nil
 	}

@@ -76,13 +76,17 @@ func New(s *state.State, host *p2p.Config) (*Network, error) {
 	n.proxy = httpproxy.New(n.proxyConfig())
 	n.mesh = mesh.Open(n.meshConfig())
 	n.Enforcer = enforcer.New(s, n.mesh)
+	if err := n.StoreDefault(); err != nil {
+		return nil, err
+	}
+
 	rpc.ClosedPorts.Handle(s.RPC, n.serveClosedPorts)
 	if host == nil {
 		return n, nil
 	}
 	n.tunnel, err = tunnel.Open(tunnel.Config{
 		Host: s.RPC.Host, Data: *host, Accept: n.accept, MaxAccepted: mesh.MaxConnections(),
-		OnRetire: n.renewPools, IsClone: s.Membership.IsClone, Log: s.Log,
+		OnRetire: n.renewPools, Refuses: s.Membership.Refuses, Log: s.Log,
 	})
 	if err != nil {
 		return nil, err
@@ -117,6 +121,8 @@ func (n *Network) meshConfig() mesh.Config {
 		Join:        joinConns,
 		Domains:     n.ServeDomains,
 		Log:         n.log,
+
+		DefaultHostIP: n.state.PublishOn,
 	}
 	if d := state.DriverWith[runtime.NetworkDriver](n.state); d != nil {
 		cfg.OpenGateway = func(ctx context.Context) (runtime.Gateway, error) {
@@ -158,6 +164,7 @@ func (n *Network) runMesh(ctx context.Context) error {
 	_, _ = n.Enforce(ctx) // before the mesh accepts anything; FilterFault has the error
 	var following sync.WaitGroup
 	following.Go(func() { n.FollowTasks(ctx) })
+	following.Go(func() { n.CheckPrediction(ctx) })
 	n.followServices(ctx)
 	following.Wait()
 	if n.lingers.Load() {

@@ -46,7 +46,7 @@ func (n *Network) setDomains(w *world.World, services map[string]*api.NamedServi
 		table.Sites = append(table.Sites, site)
 	}
 	n.proxy.Set(table)
-	if n.cfg.NoDomains {
+	if n.cfg.NoDomains || w.Index.Removals[w.Self].Is(record.Banned) { // a banned node gets no new access rules
 		return nil
 	}
 	return n.sites.Ports()

@@ -102,6 +102,9 @@ func (n *Network) serveClosedPorts(_ context.Context, req rpc.PortsRequest) (res
 	var ports []api.Port
 	for _, at := range req.Ports {
 		host, port, _ := net.SplitHostPort(at) // after an error, port is empty
+		if host == "" && !req.Domains && n.state.PublishOn.IsValid() {
+			host = n.state.PublishOn.String()
+		}
 		if number, err := strconv.ParseUint(port, 10, 16); err == nil {
 			ports = append(ports, api.Port{HostIP: host, Published: int(number)})
 		}

@@ -59,19 +59,48 @@ func (rq *Requests) JoinCluster(ctx context.Context, j api.Joining) (api.Joined,
 		}
 		return rq.cfg.Move(ctx, secret, j)
 	}
-	already := rq.Ready(ctx) == nil
+
+	defer rq.state.AllowReadmission()()
+	ctx, cancel := context.WithTimeout(ctx, j.Within())
+	defer cancel()
+	already, readmissions := rq.Ready(ctx) == nil, rq.readmissions()
 	rq.checkKey(j.Peers)
 	rq.state.Membership.AddSeeds(j.Peers)
-	if err := rq.AwaitReady(ctx, j.Within()); err != nil {
+
+	// A member may have been banned without knowing it. If the peers do not answer now, it keeps calling them.
+	if already && rq.View().Known > 1 && rq.state.Membership.Join(ctx, j.Peers) == nil && !rq.state.AwaitSyncs(ctx) {
+		return api.Joined{}, errNotSynced(j.Peers)
+	}
+	if err := rq.awaitJoined(ctx, j); err != nil {
 		return api.Joined{}, err
 	}
 	c, err := rq.Cluster(ctx)
-	return api.Joined{Already: already, Cluster: c}, err
+	return api.Joined{Already: already && rq.readmissions() == readmissions, Cluster: c}, err
+}
+
+// readmissions returns how often a ban of this node has been lifted.
+func (rq *Requests) readmissions() uint64 {
+	removal, _ := rq.state.Table.Get(record.RemovalKey(rq.state.ID))
+	return removal.Stamp.Major
+}
+
+// awaitJoined waits until this node is ready after a request to join.
+func (rq *Requests) awaitJoined(ctx context.Context, j api.Joining) error {
+	err := rq.AwaitReady(ctx, j.Within())
+	if err != nil && rq.state.IsBanned(rq.state.ID) {
+		return errNotSynced(j.Peers) // err would only advise to run orch join
+	}
+	return err
+}
+
+func errNotSynced(peers []string) error {
+	return api.Errorf(api.JoinFailed, "timed out syncing with the cluster at %s", strings.Join(peers, ", ")).
+		WithHint("check that orch is running there, and that its ports are open, by default 7071 (TCP and UDP) and 7072 (TCP)")
 }
 
 // rejoin has a member contact its own cluster at other addresses than those that it knows. It needs no token.
 func (rq *Requests) rejoin(ctx context.Context, j api.Joining) (api.Joined, error) {
-	if rq.View().Known <= 1 {
+	if rq.View().Known <= 1 && !rq.state.IsBanned(rq.state.ID) {
 		e := api.Errorf(api.Invalid, "node %s knows no other nodes, so joining requires a token", rq.cfg.Name)
 		e.Fields = []api.FieldError{{Pointer: "#/token", Detail: "is required"}}
 		return api.Joined{}, e
@@ -79,6 +108,9 @@ func (rq *Requests) rejoin(ctx context.Context, j api.Joining) (api.Joined, erro
 	if err := rq.state.CloneError(); err != nil {
 		return api.Joined{}, err
 	}
+
+	defer rq.state.AllowReadmission()()
+	readmissions := rq.readmissions()
 	ctx, cancel := context.WithTimeout(ctx, j.Within())
 	defer cancel()
 	switch err := rq.state.Membership.Join(ctx, j.Peers); {
@@ -89,11 +121,14 @@ func (rq *Requests) rejoin(ctx context.Context, j api.Joining) (api.Joined, erro
 	case err != nil:
 		return api.Joined{}, api.Errorf(api.JoinFailed, "%v", err)
 	}
-	if err := rq.AwaitReady(ctx, j.Within()); err != nil {
+	if err := rq.awaitJoined(ctx, j); err != nil {
 		return api.Joined{}, err
 	}
+	if !rq.state.AwaitSyncs(ctx) {
+		return api.Joined{}, errNotSynced(j.Peers)
+	}
 	c, err := rq.Cluster(ctx)
-	return api.Joined{Already: true, Cluster: c}, err
+	return api.Joined{Already: rq.readmissions() == readmissions, Cluster: c}, err
 }
 
 // checkKey has a node that is the only member of its cluster find out whether it is a clone, before it meets peers that have its

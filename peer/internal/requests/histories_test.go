@@ -38,9 +38,10 @@ func (k keyless) Job(ctx context.Context, name string) (api.Job, error) {
 }
 
 func TestRequestsForOneJobAreLinearizable(t *testing.T) {
+	historytest.SkipUnlessWanted(t)
 	for _, tt := range []struct {
 		nodes   int
-		lookups bool // without them, nodes respond as 0.8.0 does
+		lookups bool // without them, each node responds from its own table
 	}{{2, true}, {5, true}, {20, true}, {5, false}} {
 		t.Run(fmt.Sprintf("nodes=%d/lookups=%t", tt.nodes, tt.lookups), func(t *testing.T) {
 			peertest.Test(t, peertest.Options{Nodes: tt.nodes, Silent: true}, func(t *testing.T, c *peertest.Cluster) {
@@ -86,6 +87,7 @@ func holdStreams(c *peertest.Cluster, n *peertest.Node, protocols ...protocol.ID
 }
 
 func TestRetriesTakeEffectOnceUnderFaults(t *testing.T) {
+	historytest.SkipUnlessWanted(t)
 	for _, lookups := range []bool{true, false} {
 		t.Run(fmt.Sprintf("lookups=%t", lookups), func(t *testing.T) {
 			peertest.Test(t, peertest.Options{Nodes: 5, Silent: true, OwnOracle: true}, func(t *testing.T, c *peertest.Cluster) {

@@ -28,10 +28,10 @@ func logRequest(n *peertest.Node, job, path string) {
 	n.Cluster.Pass(2 * time.Second)
 }
 
-// forgetRequestLog makes n refuse to read its request log, as nodes of 0.4.0 do.
-func forgetRequestLog(n *peertest.Node) {
+// breakRequestLog makes n fail to read its request log until it restarts.
+func breakRequestLog(n *peertest.Node) {
 	rpc.RequestLog.Handle(n.Agent.State().RPC, func(context.Context, rpc.RequestLogRequest) (rpc.LogsResponse, error) {
-		return rpc.LogsResponse{}, api.Errorf(api.BadRequest, "node %s does not know the question %q", n.Name, rpc.RequestLog)
+		return rpc.LogsResponse{}, api.Errorf(api.Internal, "the disk has failed")
 	})
 }
 
@@ -72,20 +72,20 @@ func TestRequestLogCommands(t *testing.T) {
 		check("domain logging", 0, "", "on\n")
 		check("domain logging loud", 2, "", "with-queries")
 		check("domain logging off", 0, "", "off\n")
-		forgetRequestLog(c.Nodes[1])
+		breakRequestLog(c.Nodes[1])
 		c.Crash(c.Nodes[2])
 		check("logs --requests", 0, "/p2", "the request log is off",
-			c.Nodes[1].Name+" is incomplete (the node runs an older version of orch",
+			c.Nodes[1].Name+" is incomplete (the disk has failed",
 			c.Nodes[2].Name+" is incomplete (node unreachable)")
 	})
 }
 
-// A reader gets each new request once, and no earlier one, while a node is upgraded, restarted and cut off.
+// A reader gets each new request once, and no earlier one, while a node fails, restarts and is cut off.
 func TestFollowRequestLog(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
 		asked, other := c.Nodes[0], c.Nodes[2]
 		logRequest(other, "", "/earlier")
-		forgetRequestLog(other)
+		breakRequestLog(other)
 		ctx, cancel := context.WithCancel(t.Context())
 		got, done := "", make(chan error)
 		go func() {

@@ -100,7 +100,8 @@ func (l *taskLogs) listIn(w *world.World, tracker *events.Tracker, strict bool) 
 			return nil, false, projectNotFound(l.project)
 		}
 	}
-	var out, failed []logTask
+	var out logList
+	var failed []logTask
 	for _, id := range l.names {
 		j, keys, err := namedSlots(w, id)
 		if err != nil && strict {
@@ -114,19 +115,19 @@ func (l *taskLogs) listIn(w *world.World, tracker *events.Tracker, strict bool) 
 			if k.Incarnation != j.Incarnation() { // an earlier run
 				t.spare = true
 				if t.run != "" {
-					out = append(out, t)
+					out.add(t)
 				}
 				continue
 			}
 			if id.Epoch != 0 {
-				out = addLog(out, t)
+				out.add(t)
 				continue
 			}
 			current, err := currentLogs(w, tracker, j, k, t)
 			if err != nil {
 				return nil, false, err
 			}
-			out = addLog(out, current...)
+			out.add(current...)
 			if w.WantsSlot(j, k.Slot) && w.Condition(j, k) != world.Done {
 				more = true
 			}
@@ -136,25 +137,33 @@ func (l *taskLogs) listIn(w *world.World, tracker *events.Tracker, strict bool) 
 		}
 	}
 	for _, t := range failed {
-		if len(out) < maxSources {
-			out = addLog(out, t)
+		if len(out.tasks) < maxSources {
+			out.add(t)
 		}
 	}
-	return out, more, nil
+	return out.tasks, more, nil
 }
 
 func projectNotFound(name string) error {
 	return api.Errorf(api.JobNotFound, "project %.80q not found", name).WithHint("to list projects, run: orch projects")
 }
 
-// addLog appends those of more that all lacks.
-func addLog(all []logTask, more ...logTask) []logTask {
+// A logList has each attempt once, in the order in which they were added.
+type logList struct {
+	tasks []logTask
+	seen  map[attemptKey]bool
+}
+
+func (l *logList) add(more ...logTask) {
+	if l.seen == nil {
+		l.seen = map[attemptKey]bool{}
+	}
 	for _, t := range more {
-		if !slices.ContainsFunc(all, t.same) {
-			all = append(all, t)
+		if !l.seen[t.attempt()] {
+			l.seen[t.attempt()] = true
+			l.tasks = append(l.tasks, t)
 		}
 	}
-	return all
 }
 
 // currentLogs returns the logs that a slot stands for: that of its last attempt t, or of the one before if t has not
@@ -176,9 +185,6 @@ func currentLogs(w *world.World, tracker *events.Tracker, j *record.Job, k recor
 	}
 	return []logTask{t, earlierLog(w, k, e)}, nil
 }
-
-// same reports whether t and o are the same attempt.
-func (t logTask) same(o logTask) bool { return o.id == t.id && o.incarnation == t.incarnation }
 
 // failedLogs returns the failed attempts at a slot that are read besides the last attempt. A search has all that this node remembers.
 // Otherwise it is only the latest, and only if the job was rolled back: then what runs does not show what went wrong.

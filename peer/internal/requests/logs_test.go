@@ -166,26 +166,19 @@ func TestClusterLogsWaitForTheReader(t *testing.T) {
 	})
 }
 
-// Each node searches the logs of its own tasks. If one is of the second release, which ignores the
-// text, the node that asks leaves out the other lines.
+// Each node searches the logs of its own tasks.
 func TestClusterLogsAreSearched(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
 		printLines(c, 12)
 		c.Run(10*time.Second, peertest.Service("web", 3))
-		for _, older := range []bool{false, true} {
-			if older {
-				forgetSearch(c.Nodes[1])
-				forgetSearch(c.Nodes[2])
-			}
-			for want, o := range map[string]api.LogOptions{
-				"1 1 1 10 10 10 web.0@1 web.1@1 web.2@1": {Tail: -1, Grep: "1"},
-				"9 9 9":                                  {Tail: 1, Grep: "9"},
-				"web.2@1":                                {Tail: 5, Grep: "b.2", Until: time.Now()},
-			} {
-				got, faults, err := readLogs(c, c.Nodes[0], o, "web")
-				if strings.Join(got, " ") != want || len(faults) > 0 || err != nil {
-					t.Errorf("older nodes %v, %+v: got %q, %q, %v, want %s", older, o, got, faults, err, want)
-				}
+		for want, o := range map[string]api.LogOptions{
+			"1 1 1 10 10 10 web.0@1 web.1@1 web.2@1": {Tail: -1, Grep: "1"},
+			"9 9 9":                                  {Tail: 1, Grep: "9"},
+			"web.2@1":                                {Tail: 5, Grep: "b.2", Until: time.Now()},
+		} {
+			got, faults, err := readLogs(c, c.Nodes[0], o, "web")
+			if strings.Join(got, " ") != want || len(faults) > 0 || err != nil {
+				t.Errorf("%+v: got %q, %q, %v, want %s", o, got, faults, err, want)
 			}
 		}
 	})
@@ -389,12 +382,5 @@ func TestClusterRemembersAFailedVersion(t *testing.T) {
 		c.Pass(time.Minute)
 		wantLines(c.Nodes[0], api.LogOptions{Tail: 100}, "fine")
 		wantLines(c.Nodes[0], api.LogOptions{Tail: 100, Grep: "pan"}, "panic")
-	})
-}
-
-// forgetSearch makes n refuse to search logs, as nodes of the second release do.
-func forgetSearch(n *peertest.Node) {
-	rpc.GrepLogs.Handle(n.Agent.State().RPC, func(context.Context, rpc.LogsRequest) (rpc.LogsResponse, error) {
-		return rpc.LogsResponse{}, api.Errorf(api.BadRequest, "node %s does not know the question %q", n.Name, rpc.GrepLogs)
 	})
 }

@@ -363,11 +363,9 @@ func TestWaitForAJobThatHasFailed(t *testing.T) {
 		c.Submit(c.Nodes[0], job)
 		node := curlsOf(c)[0]
 
-		for timeout, want := range map[string]time.Duration{"20s": time.Second, "300ms": 300 * time.Millisecond, "0": 0} {
-			reply := node.do("GET /v1/jobs/import/wait?for=complete&timeout="+timeout, nil).want(200, `"reached":false`, isOrdered)
-			if reply.took != want {
-				t.Errorf("timeout=%s: took %v, want %v", timeout, reply.took, want)
-			}
+		reply := node.do("GET /v1/jobs/import/wait?for=complete&timeout=20s", nil).want(200, `"reached":false`, isOrdered)
+		if reply.took != 0 {
+			t.Errorf("took %v, want no delay", reply.took)
 		}
 	})
 }

@@ -4,13 +4,10 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/status"
-	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/monitor"
 )
@@ -38,10 +35,13 @@ func (rq *Requests) showNode(w *world.World, n *world.Node, relayed map[api.Node
 	out.RelayFor = relayed[n.ID]
 	out.EmptySince = w.EmptySince[n.ID].UTC()
 	if out.Status == api.NodeFailed {
-		out.Warnings = volumes.RemovalWarnings(w, n.ID)
+		out.Warnings = rq.removalWarnings(w, n)
 	}
 	if out.Self {
 		out.Reachable = true
+		if ip := rq.state.PublishOn; ip.IsValid() {
+			out.PublishOn = ip.String()
+		}
 		if w.NotReady != nil {
 			out.Reason = w.NotReady.String()
 		}
@@ -70,28 +70,6 @@ func (rq *Requests) findNode(id string, meant func(*world.Node) bool) (api.Node,
 		return api.Node{}, err
 	}
 	return rq.showNode(w, n, rq.parts.Monitor.RelayedBy(w)), nil
-}
-
-// RemoveNode forgets a dead node, see api.Service.
-func (rq *Requests) RemoveNode(ctx context.Context, id string) (api.Node, error) {
-	n, err := rq.findNode(id, func(n *world.Node) bool { return !n.Alive })
-	if err != nil {
-		return n, err
-	}
-	if err := n.CheckRemovable(); err != nil {
-		return n, err
-	}
-	removed, err := rq.state.WriteRecord(ctx, "the removal of node "+n.Name, func(c *core.Core, now time.Time) (*gossip.Record, error) {
-		return c.Membership.RemovalRecord(n.ID, now)
-	})
-	switch {
-	case err != nil:
-		return n, err
-	case !removed:
-		return n, api.Errorf(api.NodeNotFound, "node %s is not a member of the cluster", n.Name)
-	}
-	n.Status = api.NodeLeft
-	return n, nil
 }
 
 // View returns how much of the cluster this node sees.

@@ -214,6 +214,7 @@ func TestClusterTokenAndThePortOfADomain(t *testing.T) {
 func TestClusterTokenGetsItsNameBack(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 1, Driver: "docker"}, func(t *testing.T, c *peertest.Cluster) {
 		ci, n, o := deployer(t), c.Nodes[0], api.WriteOptions{}
+		c.Did(n.Agent.SetIsolation(t.Context(), api.Isolation{Isolated: new(false)})) // so that the token can join any network
 		shared := func(project, name string, aliases ...string) api.Job {
 			j := inProject(project, name)
 			j.SetNetworks([]string{"shared"})

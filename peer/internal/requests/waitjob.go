@@ -14,9 +14,6 @@ import (
 // while it starts, and each check goes over all of its tasks.
 const waitPerTen = time.Millisecond
 
-// failedWait is how long a wait lasts if its job has already failed for good. Older clients repeat such a wait at once, without end.
-const failedWait = time.Second
-
 // WaitJob waits until a job has reached the goal, see api.Service.
 //
 // It waits in this node's own view, and only then compares that view with the job's arbiters. One round trip thus corrects a stale
@@ -24,25 +21,19 @@ const failedWait = time.Second
 func (rq *Requests) WaitJob(ctx context.Context, name string, goal api.Goal) (api.Job, bool, error) {
 	w := jobWait{goal: goal, job: api.NewJob()} // if the job is gone before it was seen, only its name is known
 	w.job.Name = name
-	began := time.Now()
 
 	known := ""
-	for isFirst := true; ; isFirst = false {
+	for {
 		known = rq.Revision(ctx, name, known)
 		w = rq.checkWait(ctx, w)
 		if w.isOver() || w.timedOut {
 			w = rq.confirmWait(ctx, w)
 		}
-
-		pause := time.Duration(w.job.Replicas/10) * waitPerTen
-		switch {
-		case w.failed && isFirst && ctx.Err() == nil:
-			pause = failedWait - time.Since(began)
-			known = "" // check again even if nothing changes
-		case w.isOver() || w.timedOut:
+		if w.isOver() || w.timedOut {
 			return w.job, w.reached, w.err
 		}
 
+		pause := time.Duration(w.job.Replicas/10) * waitPerTen
 		select {
 		case <-ctx.Done():
 		case <-rq.state.Ctx.Done():

@@ -152,7 +152,7 @@ type CheckVolumesRequest struct {
 	Replace bool     `json:"replace,omitempty"` // a receiver fails unless it may set aside its data in the volumes
 	Volumes []string `json:"names,omitempty"`
 
-	// TestDisk makes the node fail unless it can write to its data directory. Versions up to 0.6.0 ignore it.
+	// TestDisk makes the node fail unless it can write to its data directory.
 	TestDisk bool `json:"test_disk,omitempty"`
 }
 
@@ -161,8 +161,7 @@ type CheckVolumesResponse struct {
 	Volumes []api.VolumeCopy `json:"volumes,omitempty"` // those that a sender has lost, or that a receiver has with other data
 	Mounts  []string         `json:"names,omitempty"`   // the mount points below the volumes of a sender
 
-	// KnowsConflictRules says that the node honors Replace, and the conflict rule of a move. Versions
-	// up to 0.6.0 do not.
+	// KnowsConflictRules is always true. Only 0.9.0 reads it, see package wire.
 	KnowsConflictRules bool `json:"conflict_rules,omitempty"`
 }
 
@@ -182,7 +181,7 @@ type RestoreVolumeRequest struct {
 // RemoveVolumeRequest names the anonymous volume that [RemoveTaskVolume] deletes.
 type RemoveVolumeRequest struct {
 	Name  string `json:"id,omitempty"`
-	Purge bool   `json:"purge,omitempty"` // keep no data, as versions up to 0.7.0 never do
+	Purge bool   `json:"purge,omitempty"` // keep no data
 }
 
 // TaskResponse is the response to [RestartTask]: the task as its owner shows it.

@@ -113,8 +113,7 @@ var (
 	Auctions = Op[SlotRequest, AuctionsResponse]{name: "auctions", protocol: readProtocol}
 	// Logs streams the log of one attempt from the node that ran it.
 	Logs = Op[LogsRequest, LogsResponse]{name: "logs", protocol: logsProtocol, lasts: LogsRequest.follows}
-	// GrepLogs is Logs with a text to search for. It has a name of its own, since nodes of version 0.2.0 would ignore the text
-	// in a request for Logs and send all lines. They refuse this operation.
+	// GrepLogs is Logs with a text to search for. Nodes of 0.9.0 call it by this name.
 	GrepLogs = Op[LogsRequest, LogsResponse]{name: "grep logs", protocol: logsProtocol, lasts: LogsRequest.follows}
 )
 
@@ -147,7 +146,7 @@ type RebalanceRequest struct {
 	To          api.NodeID `json:"to"`
 	Why         string     `json:"why"` // the reason for the auction, for users
 
-	Purpose bidding.MovePurpose `json:"purpose,omitzero"` // releases up to 0.7.0 ignore it
+	Purpose bidding.MovePurpose `json:"purpose,omitzero"`
 }
 
 // RebalanceResponse is the response to Rebalance.

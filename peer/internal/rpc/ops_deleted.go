@@ -6,7 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// Operations on the deleted data that a node keeps. Versions up to 0.7.0 know none of them.
+// Operations on the deleted data that a node keeps.
 var (
 	// PlanDeletion asks a node whether it could keep the data of a live volume.
 	PlanDeletion = Op[DeletionRequest, api.VolumeDeletion]{name: "plan deletion", protocol: dataProtocol}
@@ -40,7 +40,7 @@ type RestoreDeletedRequest struct {
 // SaveSnapshotsResponse is the response to [SaveSnapshots].
 type SaveSnapshotsResponse struct {
 	Saved bool `json:"saved,omitempty"`
-	// Failure says why snapshots that exist nowhere else were not saved. Version 0.8.0 neither sends nor reads it.
+	// Failure says why snapshots that exist nowhere else were not saved.
 	Failure string `json:"failure,omitempty"`
 	// Foreseeable marks a failure that is no fault of the disk, such as a lack of space.
 	Foreseeable bool `json:"foreseeable,omitempty"`

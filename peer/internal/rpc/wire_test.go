@@ -212,7 +212,7 @@ func TestUnknownOperationIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := e.Dispatch(t.Context(), req); err == nil || !rpc.IsUnknown(err) {
-		t.Errorf("got %v, want an error that IsUnknown knows", err)
+	if err := e.Dispatch(t.Context(), req); api.CodeOf(err) != api.BadRequest {
+		t.Errorf("got %v, want the code %s", err, api.BadRequest)
 	}
 }

@@ -29,7 +29,6 @@ type engine struct {
 	rig    *rig
 	images sync.Map     // by name: whether the image is a standby copy
 	room   atomic.Int64 // how many images fill the disk; 0 is no limit
-	isOld  atomic.Bool  // like a node of 0.8.0, it removes no copy and calls no image ordinary
 }
 
 type unused struct{ runtime.ImageDriver }
@@ -56,7 +55,7 @@ func (e *engine) FindImage(_ context.Context, name string) (runtime.Image, error
 	if !ok {
 		return runtime.Image{}, runtime.ErrNoImage
 	}
-	return runtime.Image{ID: "sha256:" + name, Size: 1 << 20, Digests: []string{name}, Standby: isStandby.(bool) || e.isOld.Load()}, nil
+	return runtime.Image{ID: "sha256:" + name, Size: 1 << 20, Digests: []string{name}, Standby: isStandby.(bool)}, nil
 }
 
 func (e *engine) Prepare(ctx context.Context, spec runtime.Spec, progress func(api.TaskState, string)) error {
@@ -117,7 +116,7 @@ func (e *engine) ListStandby(_ context.Context, needed []string) (copies []runti
 		if slices.Contains(needed, c.Pinned) {
 			c.Names = []string{c.Pinned}
 		}
-		if isStandby.(bool) && !e.isOld.Load() {
+		if isStandby.(bool) {
 			copies = append(copies, c)
 		}
 	}

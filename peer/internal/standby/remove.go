@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -19,13 +20,14 @@ import (
 // This file removes this node's standby copies: for a task that needs the space, when the disk is low, and when they are surplus.
 
 const (
-	diskEvery       = 10 * time.Second // between two checks of the disk
-	relieveEvery    = time.Minute      // between two tries to free a disk that stays low
-	surplusEvery    = 5 * time.Minute  // between two searches for surplus copies
-	pauseAfterFull  = time.Hour        // without new copies after a lack of space, which would only remove them again
-	settleTime      = time.Minute      // after a fetch, until no other node still takes the new copy for an ordinary image
-	registryTimeout = 5 * time.Second  // for a registry to confirm that it has an image
-	maxQueries      = 8                // copies about which other nodes are asked at once
+	diskEvery       = 10 * time.Second       // between two checks of the disk
+	watchEvery      = 100 * time.Millisecond // between two such checks during a pull, a transfer or a start
+	relieveEvery    = time.Minute            // between two tries to free a disk that stays low
+	surplusEvery    = 5 * time.Minute        // between two searches for surplus copies
+	pauseAfterFull  = time.Hour              // without new copies after a lack of space, which would only remove them again
+	settleTime      = time.Minute            // after a fetch, until no other node still takes the new copy for an ordinary image
+	registryTimeout = 5 * time.Second        // for a registry to confirm that it has an image
+	maxQueries      = 8                      // copies about which other nodes are asked at once
 )
 
 // tidy removes copies while the disk is low, and surplus ones, until ctx ends.
@@ -40,6 +42,33 @@ func (k *Keeper) tidy(ctx context.Context) {
 			k.removeSurplus(ctx)
 			searchedAt = time.Now()
 		}
+	}
+}
+
+// WatchDisk implements [images.RoomMaker]. Once the disk is full it may be too late: an engine needs some space to remove an image, and
+// only the text of its error tells that space was missing.
+func (k *Keeper) WatchDisk(ctx context.Context) (stop func()) {
+	watching, cancel := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		for timing.Sleep(watching, watchEvery) {
+			var isLow bool
+			k.diskChecks.Do(func() { isLow = k.isDiskLow() })
+			if !isLow {
+				continue
+			}
+
+			seen := k.Freed()
+			k.relieveDisk(ctx)
+			if k.Freed() == seen {
+				return
+			}
+		}
+	})
+
+	return func() {
+		cancel()
+		watcher.Wait()
 	}
 }
 
@@ -183,7 +212,7 @@ func (k *Keeper) examine(ctx context.Context, w *world.World, listed runtime.Sta
 		return c
 	}
 
-	// Any node may have run an earlier release.
+	// Any node may have run an earlier version of a job.
 	for nodes := range slices.Chunk(othersThatAreUp(w, slices.Sorted(maps.Keys(w.Nodes))), maxNodes) {
 		for _, isOrdinary := range k.findHolders(ctx, []string{c.Pinned}, nodes) {
 			c.hasOriginal = c.hasOriginal || isOrdinary

@@ -1,7 +1,9 @@
 package standby_test
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/peertest"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // pinnedTo returns a service that must run on the node.
@@ -65,6 +68,26 @@ func TestCopiesGiveWayToATask(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The pull fills the disk, and then fails with an error that does not say so. The engine frees the pull's own space at once.
+func TestCopiesGiveWayWhileAPullFillsTheDisk(t *testing.T) {
+	withRig(t, 2, func(r *rig) {
+		small := r.Nodes[1]
+		first, second := r.fillWithCopies(small, 0)
+		var fillDisk pull = func(ctx context.Context, _ func(api.TaskState, string)) error {
+			small.Agent.SetDisk(world.Disk{Free: 1 << 30, Size: 100 << 30})
+			defer small.Agent.SetDisk(world.Disk{Free: 50 << 30, Size: 100 << 30})
+			timing.Sleep(ctx, time.Second)
+			r.failingPull.Store(nil)
+			return io.ErrUnexpectedEOF
+		}
+		r.failingPull.Store(&fillDisk)
+		r.Pass(timing.OnGrid(10*time.Second) + time.Second) // the pull ends before the next periodic check of the disk
+
+		r.Run(5*time.Second, pinnedTo("app", small))
+		r.Holds("the copies are gone", peertest.AllOf(r.has(small, first, false), r.has(small, second, false)))
+	})
 }
 
 func TestCopiesGiveWayToAnUpload(t *testing.T) {
@@ -145,31 +168,20 @@ func TestRebootOfTheHolderCausesNoCopy(t *testing.T) {
 }
 
 func TestThirdCopyIsRemoved(t *testing.T) {
-	for _, old := range []string{"none", "runner", "holder"} {
-		t.Run(old, func(t *testing.T) {
-			withRig(t, 3, func(r *rig) {
-				job := pinned("app")
-				holder := r.runWithCopy(job)
-				r.engines[r.OwnerOf("app.0")].isOld.Store(old == "runner")
-				r.engines[holder].isOld.Store(old == "holder")
-				r.Crash(holder)
-				r.Within(5*time.Minute, "the third node has the image", r.hasCopies(job, 1))
+	withRig(t, 3, func(r *rig) {
+		job := pinned("app")
+		holder := r.runWithCopy(job)
+		r.Crash(holder)
+		r.Within(5*time.Minute, "the third node has the image", r.hasCopies(job, 1))
 
-				// An old node removes nothing, so a new one keeps its copy too if it has the lower ID.
-				want := 1
-				if old == "holder" && r.copies(job)[0].ID < holder.ID {
-					want = 2
-				}
-				pulls := r.pulls.Load()
-				holder.Start()
-				r.Pass(6 * time.Minute)
-				r.Holds("the surplus copy is gone", r.hasCopies(job, want))
+		pulls := r.pulls.Load()
+		holder.Start()
+		r.Pass(6 * time.Minute)
+		r.Holds("the surplus copy is gone", r.hasCopies(job, 1))
 
-				r.Pass(12 * time.Minute)
-				r.Holds("no copy returns", peertest.AllOf(r.hasCopies(job, want), peertest.Is(r.pulls.Load, pulls)))
-			})
-		})
-	}
+		r.Pass(12 * time.Minute)
+		r.Holds("no copy returns", peertest.AllOf(r.hasCopies(job, 1), peertest.Is(r.pulls.Load, pulls)))
+	})
 }
 
 func TestOnlyThePreviousReleaseKeepsItsCopy(t *testing.T) {

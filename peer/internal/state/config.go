@@ -50,6 +50,7 @@ type Config struct {
 	Hardware      identity.Hardware // of this machine; may be zero
 	Seeds         []string          // gossip addresses to join, tried for ever
 	Fresh         bool              // this is the first node of a new cluster, so it waits for no others
+	OpenNetworks  bool              // a cluster of only this node is open, unless an operator has chosen otherwise
 	Ended         []string          // earlier boots of this node that this process or its predecessor has run and ended
 	Probation     bool              // the node is not ready, and no member, until a member has dialled it back
 	Stuck         func()            // called when the node hangs, to end the process; may be nil

@@ -126,6 +126,7 @@ func (s *State) tableChanged(changed []gossip.Record, dropped []string) {
 	}
 	s.unlock()
 	Signal(wake)
+	s.noteBans(changed)
 }
 
 // CatchUp tells the core at once what the table has under the keys of records that were just merged into it. The table's own

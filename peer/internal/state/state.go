@@ -9,6 +9,7 @@ import (
 	"crypto/rand"
 	"encoding/base32"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -58,6 +59,10 @@ type State struct {
 	Ctx        context.Context     // ends when the node begins to stop
 	End        context.CancelFunc  // ends Ctx
 
+	// PublishOn is the address of published ports that name none: Config.PublishOn, or else the engine's default. The zero Addr is all
+	// addresses. The ports of domains follow only Config.PublishOn.
+	PublishOn netip.Addr
+
 	// Surveyor is set before the node serves requests.
 	Surveyor Surveyor
 	// FindPulled returns the digest of an image that a node has pulled for a tag, or "". It is set like Surveyor.
@@ -79,6 +84,7 @@ type State struct {
 	locks          atomic.Uint64     // how often mu was taken, see LockCount
 	updates        sync.Map          // a channel for each Update whose records are not in the table yet, closed when they are
 	tokenLookups   tokenLookups
+	bans           bans
 
 	mu      sync.Mutex // guards the fields below; it is taken with lock, and in TryRead
 	core    *core.Core
@@ -103,7 +109,7 @@ func Open(ctx context.Context, cfg Config, links Links) (*State, error) {
 		_ = links.Host.Close() // nothing has used it
 		return nil, err
 	}
-	err = s.openTable(links.Host)
+	err = s.openTable(gatedHost{links.Host, s})
 	if err == nil {
 		err = s.openGossip(ctx, links)
 	}
@@ -111,6 +117,7 @@ func Open(ctx context.Context, cfg Config, links Links) (*State, error) {
 		s.Close()
 		return nil, err
 	}
+	s.openBans()
 	return s, nil
 }
 
@@ -120,10 +127,13 @@ func Offline(cfg Config) (*State, error) {
 	s := &State{
 		Config: cfg, ID: cfg.Dir.ID, Boot: newBoot(), Log: cfg.Log.WithField("node", cfg.Name), Drivers: map[string]runtime.Driver{},
 		Woken: make(chan struct{}, 1), Nudged: make(chan struct{}, 1), Errands: make(chan func(Executor)),
-		Finishing: make(chan struct{}, 1),
+		Finishing: make(chan struct{}, 1), bans: bans{changed: make(chan struct{}, 1)},
 	}
 	for _, d := range cfg.Drivers {
 		s.Drivers[d.Name()] = d
+	}
+	if err := s.choosePublishOn(); err != nil {
+		return nil, err
 	}
 	s.Journal = events.NewJournal(cfg.Dir.File(identity.Events), s.Log)
 	s.EventLog, s.Revisions = events.NewLog(s.Boot, now, s.Journal), events.NewRevisions(s.Boot)

@@ -1,9 +1,8 @@
 // Package survey asks the nodes and registries for the platforms of images, and stores what package
 // platforms concludes. It does nothing in a cluster whose nodes have the same architecture.
 //
-// The node that writes a job surveys its image first, so that the first auction has the result. One
-// node repeats the surveys in the background. That covers jobs from older releases, registries that
-// were down, and images that a user loads on a node.
+// The node that writes a job surveys its image first, so that the first auction has the result. One node repeats the surveys in the
+// background. That covers jobs that earlier releases have stored, registries that were down, and images that a user loads on a node.
 package survey
 
 import (

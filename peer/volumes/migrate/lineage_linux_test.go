@@ -17,7 +17,7 @@ func TestMoveBackReplacesOnlySupersededData(t *testing.T) {
 	}{
 		"unchanged":       {func(*testing.T, *node, *node) {}, ""},
 		"written to here": {func(t *testing.T, a, _ *node) { a.write(t, "late", "x") }, "late=x rows=old"},
-		"an earlier release has received it": {func(t *testing.T, _, b *node) {
+		"it was stored without a lineage": {func(t *testing.T, _, b *node) {
 			testkit.Must(t, os.Remove(filepath.Join(filepath.Dir(b.At("db")), string(paths.LineageFile))))
 		}, "rows=old"},
 		"its directory was replaced there": {func(t *testing.T, _, b *node) {

@@ -210,7 +210,7 @@ type message struct {
 	Timeline ancestry.Timeline // the ancestry of the data, so that existing replicas accept the new primary
 	Outdated bool              // the receiver's data are obsolete, see Volume.Outdated
 	Chosen   bool              // see Volume.TargetChosenByUser
-	Sparse   bool              // the sender understands dirsync.State.Sparse; release 585abb0 does not
+	Sparse   bool              // always true: 0.9.0 otherwise ignores the timeline, and does not use dirsync.State.Sparse
 
 	Unnamed runtime.TaskVolume // see Volume.Anonymous
 
@@ -218,7 +218,7 @@ type message struct {
 	End  bool // ends a round, and asks for a reply
 	Last bool // with End: the round was the final one, so the receiver installs the data
 
-	Lineage ancestry.Lineage // with Last: the moves that the data has been through, including this one; nil from earlier releases
+	Lineage ancestry.Lineage // with Last: the moves that the data has been through, including this one
 }
 
 // reply is the receiver's response to the first message, and to each with End.

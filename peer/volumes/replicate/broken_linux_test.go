@@ -48,6 +48,9 @@ func TestBroken(t *testing.T) {
 				confirmed = written
 			}
 		}
+
+		// A node that fails over accepts no primary. Otherwise the stream of a broken update could still arrive, and undo the promotion.
+		b.barred.Store(true)
 		b.promote(t)
 		first := b.read(t, "db", "file0")
 		for _, v := range volumes {
@@ -61,6 +64,7 @@ func TestBroken(t *testing.T) {
 		for _, v := range volumes {
 			testkit.Must(t, b.RemoveVolume(t.Context(), v, 0))
 		}
+		b.barred.Store(false)
 	}
 	if broken == 0 {
 		t.Error("nothing broke")

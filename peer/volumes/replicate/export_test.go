@@ -30,14 +30,3 @@ func (rep *Replicator) ViewWouldWait() bool {
 	rep.changing.Unlock()
 	return false
 }
-
-// AssumeVersion makes a primary treat its connected nodes as if they had announced that protocol version. No update may be running.
-func (rep *Replicator) AssumeVersion(announced int) {
-	rep.mu.Lock()
-	defer rep.mu.Unlock()
-	for _, group := range rep.groups {
-		for _, node := range group.remotes {
-			node.version = announced
-		}
-	}
-}

@@ -61,7 +61,7 @@ func FuzzReceive(f *testing.F) {
 	types, _ := testkit.Gob[message](f)
 	for _, messages := range [][]message{
 		slices.Concat([]message{first("db")}, fill, []message{fill[2], {At: 2, Changes: names}, {At: 3}}),
-		slices.Concat([]message{{Volumes: []string{"db"}, Dirs: []string{""}}}, fill), // as release 585abb0 sends it
+		slices.Concat([]message{{Volumes: []string{"db"}, Dirs: []string{""}}}, fill), // without timelines
 		slices.Concat([]message{first("own")}, fill),
 		{first("db"), {Step: dirsync.Step{Do: dirsync.Create, Name: "../_data/file"}}, {At: 1, Names: names}},
 		{first("db"), {Volume: 1}},

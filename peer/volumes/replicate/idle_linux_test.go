@@ -68,9 +68,6 @@ func TestWhenTimelineIsSaved(t *testing.T) {
 	testkit.Must(t, os.RemoveAll(path+".new"))
 	wantSaved("after a failure", true, updateFor(b))
 	wantSaved("again", false, updateFor(b))
-
-	primary.AssumeVersion(1)
-	wantSaved("for a copy on an earlier release", true, updateFor(b))
 }
 
 func TestIdleCopyFollowsRestartedPrimary(t *testing.T) {

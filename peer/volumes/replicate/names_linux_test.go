@@ -23,19 +23,16 @@ func TestOnlyNamesThatChangeAreSent(t *testing.T) {
 		testkit.Must(t, err)
 		return l.entriesMessage()
 	}
-	node := func(version int) *remote { return &remote{version: version, ids: []*dirsync.IDMap{{}}} }
-	known, old := node(version), node(0)
+	node := func() *remote { return &remote{ids: []*dirsync.IDMap{{}}} }
+	known := node()
 	testkit.Write(t, filepath.Join(dir, "still"), "1")
 	first := snapshotTime("busy", "1")
 	first(known)
-	first(old)
 	next := snapshotTime("busy", "22")
 	if m := next(known); m.Names != nil || !slices.Equal(slices.Sorted(maps.Keys(m.Changes[0])), []string{"busy"}) {
 		t.Errorf("a node that has the names: got %+v, want only the change of busy", m)
 	}
-	for name, r := range map[string]*remote{"a new node": node(version), "a node of the third release": old} {
-		if m := next(r); m.Changes != nil || len(m.Names[0]) != 3 {
-			t.Errorf("%s: got %+v, want all 3 names", name, m)
-		}
+	if m := next(node()); m.Changes != nil || len(m.Names[0]) != 3 {
+		t.Errorf("a new node: got %+v, want all 3 names", m)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -32,14 +31,16 @@ func (rep *Replicator) SnapshotTime(ctx context.Context, volumes []string) (at t
 // PromoteOptions says under which conditions replicas are promoted.
 type PromoteOptions struct {
 	Planned      bool // a planned move: the primary has just verified and updated the replicas, so they are not read again
+	Failover     bool // this node fails over by itself, and accepts no primary until it has stored the record or given up
 	AcceptDamage bool // a user accepts the replicas even if files are damaged or missing
 }
 
-// Promote turns the replicas of a volume group into plain volumes that tasks can use, and returns their snapshot time. Their older
-// snapshots are dropped, and no primary can update them any more. If Promote fails or the node crashes, SnapshotTime still returns the
-// same time, and Promote can be called again, until a task has changed the data.
+// Promote turns the replicas of a volume group into plain volumes for a failover to this node, and returns their snapshot time. Their
+// older snapshots are out of reach from then on, unless [Replicator.AbandonFailover] or the next update by a primary brings them back. If
+// Promote fails or the node crashes, SnapshotTime still returns the same time, and Promote can be called again, until a task has changed
+// the data.
 func (rep *Replicator) Promote(ctx context.Context, volumes []string) (time.Time, error) {
-	return rep.PromoteWith(ctx, volumes, PromoteOptions{})
+	return rep.PromoteWith(ctx, volumes, PromoteOptions{Failover: true})
 }
 
 // PromoteWith turns this node's replicas into the live data of their volumes, and returns the time of the snapshot used.
@@ -130,7 +131,7 @@ func (rep *Replicator) promoteOpened(ctx context.Context, group *promotion) erro
 		return err
 	}
 	for i, parent := range group.parents {
-		if err := rep.recordPromotion(group.volumes[i], parent); err != nil {
+		if err := rep.recordPromotion(group.volumes[i], parent, group.options); err != nil {
 			return err
 		}
 	}
@@ -171,23 +172,41 @@ func (rep *Replicator) checkDamage(ctx context.Context, group *promotion) error 
 	return nil
 }
 
-// recordPromotion announces that the older snapshots of a replica will be dropped, and saves the promotion time.
-func (rep *Replicator) recordPromotion(name string, parent *paths.Parent) error {
-	if hasCompleteReplica(parent) {
+// recordPromotion announces that the older snapshots of a replica will be dropped, and saves when and for whom it is promoted.
+func (rep *Replicator) recordPromotion(name string, parent *paths.Parent, opts PromoteOptions) error {
+	replica, err := loadReplicaInfo(parent)
+	if err != nil {
+		return err
+	}
+	if replica.status == complete {
 		rep.notifyHistoryEnds(name, parent)
 	}
-	return updateReplicaState(parent, func(state *replicaState) {
-		state.TakenAt = rep.now()
-	})
+
+	cluster := rep.volumeInfo(name)
+	if opts.Failover && replica.awaitsRecord(cluster, rep.now()) {
+		return nil // the end of this failover must not revert what another node has asked for
+	}
+
+	state := replica.state
+	state.TakenAt = rep.now()
+	state.FailoverBy = ""
+	if opts.Failover {
+		state.FailoverBy = cluster.Node
+	}
+	return parent.SaveMeta(paths.ReplicaStateFile, state)
 }
 
-// Revive repairs a volume after its host was restored from an old backup. The cluster expects live data here, but the
-// backup may date from when the node had only a replica. Revive does nothing unless it finds a complete replica.
+// Revive fills a volume in which the cluster expects live data, but which is still a replica. Its host may have been restored from an old
+// backup, or the record of a promotion may have arrived after that was reverted. Revive does nothing unless it finds the replica's files.
 func (rep *Replicator) Revive(ctx context.Context, volume string, opts PromoteOptions) error {
 	var hasReplica, hasData bool
 	_ = rep.withParent(ctx, volume, func(parent *paths.Parent) error { // the next use of the volume reports any error
-		hasReplica = hasCompleteReplica(parent)
+		rep.reverting.RLock()
+		defer rep.reverting.RUnlock()
+
 		hasData = !parent.IsEmpty(parent.Data)
+		awaitsInstall := !hasData && !parent.IsEmpty(detachedTree(parent))
+		hasReplica = hasCompleteReplica(parent) || awaitsInstall
 		return nil
 	})
 	if !hasReplica {
@@ -236,8 +255,7 @@ func installTrees(parents []*paths.Parent, stores []*snapshot.Store) error {
 		if err := stores[i].Detach(); err != nil {
 			return err
 		}
-		tree := path.Join(parents[i].Sibling(replicaDir), snapshot.DetachedTree)
-		if err := parents[i].Install(tree); err != nil {
+		if err := parents[i].Install(detachedTree(parents[i])); err != nil {
 			return err
 		}
 	}

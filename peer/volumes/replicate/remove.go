@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -36,7 +35,7 @@ func (rep *Replicator) removeReplica(ctx context.Context, name string, parent *p
 
 	// Set aside the plain tree that salvaging or an interrupted promotion has left.
 	dir := parent.Sibling(replicaDir)
-	tree := path.Join(dir, snapshot.DetachedTree)
+	tree := detachedTree(parent)
 	if !parent.IsEmpty(tree) {
 		description := fmt.Sprintf("this node's copy of %s from %s, which no task has used",
 			name, replica.snapshotTime.Format(time.RFC3339))

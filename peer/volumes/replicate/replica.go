@@ -25,6 +25,7 @@ type VolumeInfo struct {
 	Node        string    // the name of this node
 	Incarnation int64     // the incarnation in this node's volume record
 	Tenure      string    // identifies the choice of the current primary; changes with each move and failover
+	IsOriginal  bool      // the volume is recorded as a plain one, which tasks may use, and not as a replica
 	TasksLeftAt time.Time // when tasks moved away from this node's volume; zero if it never was the primary
 	// RestoredPrefix is "" unless the cluster was restored from a backup. Then it begins each Tenure, and so tells the replicas of this cluster
 	// from those that the former one has left.
@@ -164,14 +165,14 @@ func (rep *Replicator) ensureVolume(ctx context.Context, spec api.Volume, incarn
 	return files, err
 }
 
-// promotionGrace is how long an old primary may not turn a promoted volume back into a replica. It covers the time until the cluster's
-// table names this node as the primary.
-const promotionGrace = 10 * time.Minute
-
 // emptyVolume prepares a volume for keeping a replica next to it, which requires the volume to be empty. Data that orch or
 // its tasks left there is converted into the replica or saved in a new volume. It fails if the volume has anyone else's
 // data, or if tasks are about to start on it.
 func (rep *Replicator) emptyVolume(ctx context.Context, name string, parent *paths.Parent, primaryLineage ancestry.Lineage) error {
+	if err := rep.revertPromotion(ctx, name, parent); err != nil {
+		return err
+	}
+
 	replica, err := loadReplicaInfo(parent)
 	if err != nil {
 		return err
@@ -180,12 +181,9 @@ func (rep *Replicator) emptyVolume(ctx context.Context, name string, parent *pat
 		return fmt.Errorf("%w: %w", replica.refusalError(), err)
 	}
 
-	tasksLeftAt := rep.volumeInfo(name).TasksLeftAt
-	if replica.isPromotedButUnused(tasksLeftAt) {
-		sincePromotion := rep.now().Sub(replica.state.TakenAt)
-		if sincePromotion.Abs() < promotionGrace {
-			return errors.New("cannot update the target node's copy of the volume: the copy is becoming the primary")
-		}
+	cluster := rep.volumeInfo(name)
+	if replica.awaitsRecord(cluster, rep.now()) {
+		return errors.New("cannot update the target node's copy of the volume: the copy is becoming the primary")
 	}
 
 	content, err := parent.Content()
@@ -200,7 +198,7 @@ func (rep *Replicator) emptyVolume(ctx context.Context, name string, parent *pat
 		return rep.finishConversion(ctx, name, parent, replica.state)
 	}
 
-	snapshotTime, convertible := rep.conversionTime(name, replica, content, tasksLeftAt)
+	snapshotTime, convertible := rep.conversionTime(name, replica, content, cluster.TasksLeftAt)
 	if !convertible {
 		return foreignDataError(replica.refusalError(), parent)
 	}

@@ -26,12 +26,13 @@ import (
 type node struct {
 	*replicate.Replicator
 	*volumetest.Node
-	locks   paths.Locks
-	frozen  int          // how often containers were frozen
-	holding bool         // containers are frozen now
-	tenure  atomic.Int64 // the tenure of the primary, as far as the node knows
-	ahead   atomic.Int64 // how far its clock is ahead, as a time.Duration
-	barred  atomic.Bool  // the node accepts no replicas
+	locks    paths.Locks
+	frozen   int          // how often containers were frozen
+	holding  bool         // containers are frozen now
+	tenure   atomic.Int64 // the tenure of the primary, as far as the node knows
+	ahead    atomic.Int64 // how far its clock is ahead, as a time.Duration
+	barred   atomic.Bool  // the node accepts no replicas
+	original atomic.Bool  // its volumes are recorded as plain ones
 
 	mu     sync.Mutex // guards the fields below
 	events []string
@@ -66,8 +67,10 @@ func newNodes(t *testing.T, n int) (nodes []*node) {
 		n.Replicator = replicate.Open(replicate.Config{
 			Engine: one.Engine, Freezer: n, Tunnel: one.Tunnel, Log: testkit.Quiet(),
 			Locks: &n.locks, Aside: one.Saver(), Now: n.now, Notify: n.notify,
-			VolumeInfo: func(string) replicate.VolumeInfo { return replicate.VolumeInfo{Tenure: fmt.Sprint(n.tenure.Load())} },
-			Prepare:    func(context.Context, string) error { return nil }, Accepts: func(name string, _ peer.ID) (int64, bool) {
+			VolumeInfo: func(string) replicate.VolumeInfo {
+				return replicate.VolumeInfo{Node: "node", Tenure: fmt.Sprint(n.tenure.Load()), IsOriginal: n.original.Load()}
+			},
+			Prepare: func(context.Context, string) error { return nil }, Accepts: func(name string, _ peer.ID) (int64, bool) {
 				return map[string]int64{"db": 7, "log": 8}[name], !n.barred.Load()
 			},
 		})

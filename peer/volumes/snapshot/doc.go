@@ -31,5 +31,5 @@
 //   - history.go, undo.go, draft.go, merge.go, legacy.go: undo records
 //   - prune.go, evict.go: dropping earlier snapshots, by the policy of package retain
 //   - clone.go, rollback.go: restoring an earlier snapshot
-//   - tree.go, view.go, export.go, adopt.go: from a replica to a plain tree, and back
+//   - tree.go, view.go, export.go, adopt.go, reattach.go: from a replica to a plain tree, and back
 package snapshot

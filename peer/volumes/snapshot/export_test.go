@@ -1,10 +1,6 @@
 package snapshot
 
-import (
-	"testing"
-
-	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
-)
+import "testing"
 
 var ReadStep, WriteStep = readStep, writeStep
 
@@ -22,10 +18,4 @@ func NewProcess(t *testing.T) {
 	old := processToken
 	processToken += "+"
 	t.Cleanup(func() { processToken = old })
-}
-
-// State is like [Store.SparseState], with all files in Sums.
-func (s *Store) State() (dirsync.State, error) {
-	state, err := s.SparseState()
-	return state.Dense(), err
 }

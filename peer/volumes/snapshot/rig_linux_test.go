@@ -118,7 +118,7 @@ func (r *rig) commit() error { return snapshot.CommitOrAbort([]*snapshot.Store{r
 
 func (r *rig) connect() (err error) {
 	if err = r.open(); err == nil {
-		r.has, err = r.store.State()
+		r.has, err = r.store.SparseState()
 	}
 	return err
 }

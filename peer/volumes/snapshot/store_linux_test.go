@@ -73,7 +73,7 @@ func (p *pair) close() {
 // connect has the sources begin with what the replicas have.
 func (p *pair) connect() error {
 	for i, s := range p.stores {
-		has, err := s.State()
+		has, err := s.SparseState()
 		if err != nil {
 			return err
 		}

@@ -138,7 +138,7 @@ func (b *treeBuilder) setDirAttributes() error {
 }
 
 // Detach renames the tree that BuildTree has built to [DetachedTree], and removes the replica's own links to the files. The snapshot time
-// stays readable, but the replica cannot be updated any more. Detach can be called again after an error.
+// stays readable, but the replica cannot be updated until [Store.Reattach]. Detach can be called again after an error.
 func (s *Store) Detach() error {
 	if !s.Detached() {
 		if err := s.runSteps(func() error { return dirsync.SyncFS(s.root) }, s.rename(Tree, DetachedTree)); err != nil {

@@ -1,7 +1,7 @@
 // Package trash keeps the data that users have deleted, so that it can be restored.
 //
 // Each deletion is an entry: a record in the node's data directory, and a directory on the volume's own disk, into which the data is
-// renamed. The engine does not know that directory, so no listing, search or older release sees it.
+// renamed. The engine does not know that directory, so no listing or search sees it.
 //
 // # Crashes
 //
@@ -77,7 +77,7 @@ type Entry struct {
 	Age       time.Duration `json:"age"`                // how long agents have run since the deletion
 	Size      api.Bytes     `json:"size,omitempty"`     // 0 until it has been measured
 
-	// Version 0.8.0 does not record the next four fields, and drops them when it saves an entry.
+	// Entries that 0.8.0 has stored lack the next four fields.
 	CreatedAt time.Time `json:"created_at,omitzero"`
 	Copies    int       `json:"copies,omitempty"` // how many copies the volume was to have
 	Job       string    `json:"job,omitempty"`    // the job that asked for those copies, or whose anonymous volume this was

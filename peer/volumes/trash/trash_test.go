@@ -192,7 +192,7 @@ func TestEntryFollowsTheEngineDirectory(t *testing.T) {
 	})
 }
 
-// Version 0.8.0 wrote this record. It also has to find these keys in the records of later versions, after a downgrade.
+// Version 0.8.0 has stored this record. Its keys must stay, since the previous release reads them after a downgrade.
 func TestRecordOfAnOlderRelease(t *testing.T) {
 	withNode(t, func(n *node) {
 		const name = "db@3f9a2c1b"

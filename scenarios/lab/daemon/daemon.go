@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -241,31 +240,8 @@ func (s *server) openProxy(n *lab.Node) error {
 		return err
 	}
 	s.proxies[n.Name] = l
-	go func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go forward(c, strings.TrimPrefix(n.APIAddr(), "unix://"))
-		}
-	}()
+	go func() { _ = newProxy(strings.TrimPrefix(n.APIAddr(), "unix://")).Serve(l) }() // it returns when l is closed
 	return nil
-}
-
-// forward proxies a client's connection to the Unix socket at path, until the socket's side is closed.
-func forward(client net.Conn, path string) {
-	defer client.Close()
-	api, err := net.Dial("unix", path)
-	if err != nil {
-		return
-	}
-	defer api.Close()
-	go func() {
-		_, _ = io.Copy(api, client)
-		_ = api.(*net.UnixConn).CloseWrite()
-	}()
-	_, _ = io.Copy(client, api)
 }
 
 // named returns the lab's nodes with the given names, and fails if one does not exist.

@@ -25,7 +25,10 @@ func main() {
 		fmt.Fprint(os.Stderr, "panic: on purpose\n", strings.Repeat("goroutine\n", 50))
 		panic(syscall.Kill(os.Getpid(), syscall.SIGKILL))
 	case string(how) == "crash" && start:
-		const script = `until /opt/orch nodes --format '{{.Self}} {{.Status}}' | grep -q 'true ready'; do sleep 0.1; done
+		// During a reload, the old agent is ready too, so the script first waits until this process has replaced it.
+		const script = `until [ "$(systemctl show orch -p MainPID --value)" = $PPID ]; do sleep 0.1; done
+until [ "$(systemctl is-active orch)" = active ]; do sleep 0.1; done
+until /opt/orch nodes --format '{{.Self}} {{.Status}}' | grep -q 'true ready'; do sleep 0.1; done
 sleep 0.5; echo crashing on purpose >&2; kill -9 $PPID`
 		killer := exec.Command("sh", "-c", script)
 		killer.Stderr = os.Stderr

@@ -67,11 +67,11 @@ type Config struct {
 
 	RollBack func(context.Context, rest.Rollback) int // as in rest.Config
 
-	Isolate   bool // a new cluster enforces the networks of jobs
-	Profiling bool // serve /debug/pprof/ on the API
-	Version   api.Version
-	Stdout    io.Writer
-	Log       *logrus.Logger
+	OpenNetworks bool // a new cluster is open, and not isolated
+	Profiling    bool // serve /debug/pprof/ on the API
+	Version      api.Version
+	Stdout       io.Writer
+	Log          *logrus.Logger
 }
 
 // Drivers are the names that Config.Drivers may have.
@@ -104,6 +104,7 @@ type agent struct {
 type membership struct {
 	secret  identity.Secret
 	fresh   bool          // the cluster is new, and this node is its only member
+	open    bool          // as peer.Config.OpenNetworks
 	seeds   []string      // gossip addresses of members to join through
 	timeout time.Duration // how long joining may take; 0 tries for ever
 	began   time.Time     // when the timeout began
@@ -219,7 +220,7 @@ func (a *agent) checkPublishOn() error {
 // findCluster decides which cluster the node belongs to. A data directory that was used before keeps its cluster. With a blank one,
 // the node joins the seeds if there are any, and otherwise creates a cluster.
 func (a *agent) findCluster(ctx context.Context) (membership, error) {
-	to := membership{seeds: a.Seeds, timeout: a.JoinTimeout}
+	to := membership{seeds: a.Seeds, timeout: a.JoinTimeout, open: a.OpenNetworks}
 	own, used, err := a.dir.Secret()
 	if err != nil {
 		return to, err

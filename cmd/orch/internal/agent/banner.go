@@ -37,8 +37,8 @@ func (a *agent) printBanner(l net.Listener) {
 	if a.PublishOn.IsValid() {
 		fmt.Fprintf(w, "ports      published on %s, unless a job names another address\n", a.PublishOn)
 	}
-	if n.IsIsolated() {
-		fmt.Fprintln(w, "networks   isolated")
+	if networks := n.describeNetworks(); networks != "" {
+		fmt.Fprintln(w, "networks   "+networks)
 	}
 	if !n.to.fresh {
 		return

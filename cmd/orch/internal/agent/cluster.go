@@ -3,6 +3,8 @@ package agent
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/presence"
@@ -38,7 +40,8 @@ func (a *agent) switchCluster(agent, ctx context.Context, to membership) (api.Jo
 			return api.Joined{}, s.err
 		}
 		c, err := s.node.Cluster(ctx)
-		return api.Joined{Cluster: c, Note: s.node.note}, err
+		notes := slices.DeleteFunc([]string{s.node.note, s.node.filterNote()}, func(note string) bool { return note == "" })
+		return api.Joined{Cluster: c, Note: strings.Join(notes, "; ")}, err
 	case <-ctx.Done():
 		return api.Joined{}, ctx.Err()
 	}
@@ -82,6 +85,9 @@ func (a *agent) handleSwitch(ctx context.Context, r switchRequest) error {
 		r.reply <- switched{err: err}
 		return err
 	}
+
+	// A failed join has deleted the old cluster's state, so the node would create that cluster again.
+	old.to.open = old.isOpenByChoice()
 	if err := a.replaceNode(ctx, r.to); err != nil {
 		a.Log.WithError(err).Warn("failed to join the other cluster; returning to the previous cluster")
 		code := api.JoinFailed

@@ -64,10 +64,14 @@ func (l *limitListener) Accept() (net.Conn, error) {
 func (l *limitListener) Close() error { return l.close() }
 
 // serve runs server on l. It hooks into server to tell each connection when a request's header ends and when the next one begins, so
-// that only header bytes count against the limit.
+// that only header bytes count against the limit. The server's own ConnContext gets the TCP connection below TLS.
 func (l *limitListener) serve(server *http.Server) error {
 	type key struct{}
+	connContext := server.ConnContext
 	server.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
+		if secure, ok := conn.(*limitedConn).Conn.(*certs.Conn); ok && connContext != nil {
+			ctx = connContext(ctx, secure.Conn)
+		}
 		return context.WithValue(ctx, key{}, conn)
 	}
 	server.ConnState = func(conn net.Conn, s http.ConnState) {

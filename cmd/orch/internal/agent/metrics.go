@@ -46,11 +46,10 @@ func metrics(node *peer.Peer, freed prometheus.Collector, v api.Version) (export
 	}
 }
 
-// profiles serves Go's profiles of this process.
+// profiles serves Go's profiles of this process. It omits the command line, which can contain the join token.
 func profiles() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/debug/pprof/", pprof.Index)
-	mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)

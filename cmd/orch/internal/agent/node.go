@@ -60,6 +60,9 @@ func (a *agent) startNode(ctx context.Context, to membership) error {
 	var tidying sync.WaitGroup
 	tidying.Go(func() { a.tidyImages(run, p) })
 	tidying.Go(func() { a.announce(run, p) })
+	if !to.fresh {
+		tidying.Go(func() { a.warnOfIsolation(run, n) })
+	}
 	if probation {
 		tidying.Go(func() { n.admit(run) })
 	}
@@ -69,9 +72,6 @@ func (a *agent) startNode(ctx context.Context, to membership) error {
 		tidying.Wait()
 		close(n.done)
 	}()
-	if err := a.isolate(ctx, n); err != nil {
-		return errors.Join(err, n.end())
-	}
 	a.front.Set(rest.NewServer(a.serverConfig(n)))
 	if err := a.join(ctx, n); err != nil {
 		a.front.Set(nil)
@@ -141,8 +141,8 @@ func (a *agent) openPeer(ctx context.Context, to membership, probation bool) (*p
 		Dir: a.dir, Secret: to.secret, Name: a.name(), Bind: a.Bind, Advertise: a.known.at.Addr, AdvertisePort: a.known.at.Port,
 		GossipPort: a.GossipPort, PeerPort: a.PeerPort, Profile: a.Profile, Drivers: drivers, Allow: a.Allow, PublishOn: a.PublishOn,
 		Capacity: a.Capacity, Labels: a.Labels, OS: goruntime.GOOS, Arch: goruntime.GOARCH, GPUs: a.gpus(limited), Version: a.Version,
-		Weights: a.Weights,
-		Seeds:   to.seeds, Fresh: to.fresh, Ended: a.ended, Probation: probation, Stuck: a.stuck, Rekey: a.rekey, Log: a.Log,
+		Weights: a.Weights, OpenNetworks: to.open,
+		Seeds: to.seeds, Fresh: to.fresh, Ended: a.ended, Probation: probation, Stuck: a.stuck, Rekey: a.rekey, Log: a.Log,
 		HostStops: reload.IsHostStopping,
 		Hardware:  identity.ThisHardware(), Restart: a.restartSoon, APIPorts: apiPorts(a.API), NoDomains: a.NoDomains,
 		Predecessor: a.lingeringPredecessor(), Proc: a.Proc, LAN: a.LAN,

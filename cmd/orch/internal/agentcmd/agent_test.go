@@ -18,7 +18,8 @@ import (
 func TestSystemd(t *testing.T) {
 	got := clitest.Call(nil, clitest.Setup{Args: []string{"systemd", "--binary", "/opt/orch/orch"}})
 	for _, line := range []string{"ExecStart=/opt/orch/orch start --data-dir /var/lib/orch",
-		"EnvironmentFile=-/etc/orch/env", "Restart=on-failure", "Type=notify", "KillMode=process", "OOMPolicy=continue", "CPUWeight=500"} {
+		"EnvironmentFile=-/etc/orch/env", "Restart=on-failure", "Type=notify", "KillMode=process", "OOMPolicy=continue", "CPUWeight=500",
+		"ConfigurationDirectoryMode=0700"} {
 		if !strings.Contains(got.Out, "\n"+line+"\n") {
 			t.Errorf("the unit has no line %s:\n%s", line, got.Out)
 		}

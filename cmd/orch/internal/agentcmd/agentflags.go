@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/sanitize"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/agent"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
@@ -66,7 +67,8 @@ func (f *agentFlags) register(flags *pflag.FlagSet, env *console.Env) {
 		"extra privileges that jobs may use on this node: "+strings.Join(api.Allowances(), ", ")+
 			" (all except "+api.AllowNetRaw+" are equivalent to root); "+api.NoNetworkVolumes+" forbids volumes on NFS and CIFS")
 	flags.StringVar(&f.publishOn, "publish-on", "",
-		"host `ADDRESS` for published ports (default all)\na job can name another; applies to running containers after orch restart JOB")
+		"host `ADDRESS` for published ports (default as in Docker, usually all)\n"+
+			"a job can name another; applies to running containers at their next update")
 	flags.BoolVar(&f.NoDomains, "no-domains", false, "do not serve domains on this node\nthis leaves ports 80 and 443 free")
 	flags.StringVar(&f.profile, "profile", string(presence.ProfileLAN), "gossip timing: lan, or fast for a single host and labs")
 	flags.StringVar(&f.gpus, "gpus", "", "`NUMBER` of GPUs that tasks may use (default all)\nthe Docker engine detects them")
@@ -281,6 +283,7 @@ func (f *agentFlags) parseLabels() error {
 
 func (f *agentFlags) parseLog() error {
 	f.Log = logrus.New()
+	f.Log.AddHook(sanitize.LogHook{})
 	level, err := logrus.ParseLevel(f.logLevel)
 	if err != nil {
 		return exit.Usagef("--log-level %q: expected error, warning, info or debug", f.logLevel)

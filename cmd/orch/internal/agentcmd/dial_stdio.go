@@ -28,11 +28,10 @@ func NewDialStdioCommand(env *console.Env) *cobra.Command {
 				if err != nil {
 					return nil, err
 				}
-				node, err := console.As[console.APIDialer](c)
-				if err != nil || console.OverSSH(c) {
+				if console.OverSSH(c) {
 					return nil, errors.New("ORCH_API on the remote host points to another host; connect to that host directly")
 				}
-				conn, err := node.Dial(ctx)
+				conn, err := c.Dial(ctx)
 				if errors.Is(err, rest.ErrWithheld) {
 					return nil, fmt.Errorf("connected over SSH, but %w; if this is your agent, log in as the user that runs it", err)
 				}

@@ -48,7 +48,6 @@ func TestJoinWithoutToken(t *testing.T) {
 		{"a member, with a token for the API", joiner{known: 3}, secret.APIToken(), exit.Done, []string{""}},
 		{"a member, with a join token", joiner{known: 3}, secret.Token(), exit.Done, []string{secret.Token()}},
 		{"a member with an old secret", joiner{known: 3, withoutToken: api.Errorf(api.WrongToken, "no")}, "", exit.Forbidden, []string{""}},
-		{"a member of an earlier release", joiner{known: 3, withoutToken: api.Errorf(api.Invalid, "no")}, "", exit.Usage, []string{""}},
 		{"alone", joiner{known: 1}, "", exit.Usage, nil},
 	} {
 		var errs strings.Builder

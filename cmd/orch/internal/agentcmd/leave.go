@@ -40,11 +40,12 @@ If ORCH_API has several addresses, only the first is used.`,
 			return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
 				limited, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 				defer cancel()
+				node, err := c.Node(limited, "self")
+				force = force || node.HasAlarm(api.AlarmRemoved) // a removed node cannot hand anything over
 				if !force {
 					preview.Drain(limited, env.Report(), c, "self")
 				}
 
-				node, err := c.Node(limited, "self")
 				stay := volumesOn(limited, c, node)
 				if err == nil {
 					err = c.Leave(limited, force)

@@ -129,7 +129,7 @@ func TestStrangers(t *testing.T) {
 	testkit.Must(t, err)
 	testkit.Must(t, os.Chown(filepath.Join(theirs, "key"), anotherUser, anotherUser))
 	join := "join 192.0.2.1 --data-dir " + ours.Path
-	const whose = "belongs to the user with ID 54321, not to root or you\nhint: if the process is your agent, run this command as the same user "
+	const whose = "belongs to the user with ID 54321, not to root or you\nhint: if the process is your agent, run this command as the same user;"
 	for _, c := range []struct {
 		what  string
 		there neighbour

@@ -9,8 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
-// Dial returns a client for the cluster of [FindTarget], with its token. It sends no request. The caller releases the client with
-// [console.CloseClient].
+// Dial returns a client for the cluster of [FindTarget], with its token. It sends no request. The caller closes the client.
 func Dial(env *console.Env, cmd *cobra.Command) (console.Client, error) {
 	t, err := targetOf(env, cmd)
 	if err != nil {
@@ -37,7 +36,7 @@ func NewSession(env *console.Env, cmd *cobra.Command) console.Session {
 		if err != nil {
 			return err
 		}
-		defer console.CloseClient(c)
+		defer c.Close()
 
 		err = do(ctx, c)
 		err = adviseOnName(env, cmd, c, err)

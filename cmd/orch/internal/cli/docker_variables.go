@@ -182,7 +182,7 @@ func isOneOf(env *console.Env, cmd *cobra.Command, t console.Target, all []conte
 	if err != nil {
 		return false
 	}
-	defer console.CloseClient(c)
+	defer c.Close()
 
 	ctx, cancel := context.WithTimeout(cmd.Context(), console.RequestTimeout)
 	defer cancel()

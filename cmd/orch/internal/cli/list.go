@@ -69,7 +69,7 @@ func warnOfAlarms(ctx context.Context, env *console.Env, c console.Client) {
 	defer cancel()
 	cluster, _ := c.Cluster(ctx)
 	for _, a := range cluster.Alarms {
-		if slices.Contains([]string{api.AlarmClone, api.AlarmTableLost, api.AlarmDiskFull, api.AlarmSnap}, a.Code) {
+		if slices.Contains([]string{api.AlarmClone, api.AlarmTableLost, api.AlarmDiskFull, api.AlarmSnap, api.AlarmRemoved}, a.Code) {
 			env.Report().Warnf("%s", a.Detail)
 		}
 	}

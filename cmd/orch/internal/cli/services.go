@@ -85,7 +85,7 @@ func serviceNames(env *console.Env, cmd *cobra.Command, names []string) []string
 	if err != nil {
 		return names
 	}
-	defer console.CloseClient(c)
+	defer c.Close()
 
 	ctx, cancel := context.WithTimeout(cmd.Context(), console.RequestTimeout)
 	defer cancel()

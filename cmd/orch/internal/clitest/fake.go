@@ -13,15 +13,17 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
 // Base is the time in tests that do not wait.
 var Base = time.Date(2026, 1, 2, 18, 40, 6, 0, time.UTC)
 
 // A Fake is a cluster whose answers a test sets. Calls without an answer panic, since the
-// embedded Service is nil.
+// embedded Client is nil.
 type Fake struct {
 	VolumeList   []api.VolumeCopy
+	Finds        []api.PlanData // what a search of the nodes finds
 	Created      []api.VolumeCreation
 	TaskMoves    []api.TaskMove
 	Verified     []api.Verification
@@ -31,7 +33,7 @@ type Fake struct {
 	Forbidden    string // a job that the token, which is not that of an admin then, may not change
 	Moves        string // what MoveTask says of the data
 	Unmoved      bool   // MoveTask leaves the tasks as they are
-	api.Service
+	console.Client
 	outer api.Service // the Cluster of the last Call, which may embed this one
 
 	OwnView   api.View
@@ -44,6 +46,9 @@ type Fake struct {
 
 	sheets map[string]api.Sheet
 	past   map[string][]api.Attempt
+
+	releases            []api.ProjectRelease // newest first
+	writesBeforeRelease int                  // len(Calls) when the newest release began
 
 	refusals []api.RefusalGroup
 	OnLogs   func(context.Context, []string, api.LogOptions, func(api.LogLine) error) error
@@ -61,7 +66,7 @@ type Fake struct {
 	Digests map[string]string
 	Strays  map[string][]api.Container
 	Mute    string
-	Compose map[string][]api.ComposeContainer // by the name of the node; nodes that it lacks do not support the request
+	Compose map[string][]api.ComposeContainer // by the name of the node; the request fails for nodes that it lacks
 	// Asides are the quarantined jobs, by the name of the node.
 	Asides map[string][]api.Aside
 	// Joined and Refused are what JoinCluster returns.
@@ -83,6 +88,15 @@ type Fake struct {
 }
 
 func (f *Fake) fake() *Fake { return f }
+
+// A Fake has no connection, so these methods of a client have nothing to do or to report.
+
+func (f *Fake) Address() string            { return "" }
+func (f *Fake) PlainWarning() string       { return "" }
+func (f *Fake) Durability() api.Durability { return api.Durability{} }
+func (f *Fake) ReadLocally()               {}
+func (f *Fake) OnWrite(func())             {}
+func (f *Fake) Close()                     {}
 
 func (f *Fake) did(format string, args ...any) {
 	f.Mu.Lock()

@@ -55,3 +55,13 @@ func (f *Fake) RemoveVolume(_ context.Context, name, _ string) ([]api.VolumeCopy
 	f.VolumeList = slices.DeleteFunc(slices.Clone(f.VolumeList), func(v api.VolumeCopy) bool { return v.Name == name })
 	return f.VolumeList, f.Err
 }
+
+func (f *Fake) CompleteVolumes(ctx context.Context) ([]api.VolumeCopy, error) { return f.Volumes(ctx) }
+
+func (f *Fake) DeletedVolumes(context.Context) (api.DeletedVolumes, error) {
+	return api.DeletedVolumes{}, f.Err
+}
+
+func (f *Fake) PlanVolumeDeletion(context.Context, string) ([]api.VolumeDeletion, error) {
+	return nil, f.Err
+}

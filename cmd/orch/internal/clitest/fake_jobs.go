@@ -84,6 +84,11 @@ func (f *Fake) Plan(_ context.Context, job api.Job, create bool, o api.WriteOpti
 		{Task: "web.0", Action: "create", Node: "12D3KooWhome", NodeName: "home", Score: 0.87125},
 		{Task: "web.1", Action: "create", Reason: "home: no room"},
 	}[:min(job.Replicas, 2)]}
+	for _, find := range f.Finds {
+		if job.Mounts(find.Source) {
+			job.Plan.Data = append(job.Plan.Data, find)
+		}
+	}
 	return job, nil
 }
 

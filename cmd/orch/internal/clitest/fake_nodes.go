@@ -124,7 +124,7 @@ func (f *Fake) NodeCompose(ctx context.Context, id string) ([]api.ComposeContain
 	n, err := f.Node(ctx, id)
 	all, ok := f.Compose[n.Name]
 	if err == nil && !ok && f.Compose != nil {
-		err = api.Errorf(api.NotSupported, "node %s runs an older orch", n.Name)
+		err = api.Errorf(api.NodeUnreachable, "node %s is not responding", n.Name)
 	}
 	return all, err
 }

@@ -105,6 +105,10 @@ func (f *Fake) RestartTask(ctx context.Context, id string) (api.Task, error) {
 	return t, nil
 }
 
+func (f *Fake) RestartTaskWith(ctx context.Context, id string, _ api.TaskRestart) (api.Task, error) {
+	return f.RestartTask(ctx, id)
+}
+
 // MoveTask lets the task run on its new node at the next poll.
 func (f *Fake) MoveTask(ctx context.Context, id string, m api.Moving) (api.Task, error) {
 	t, err := f.Task(ctx, id)

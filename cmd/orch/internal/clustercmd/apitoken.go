@@ -28,8 +28,8 @@ one of these roles:
   deploy  can also change the jobs of its projects, and read their logs and variables
   admin   full access, like the token from orch token --api
 
-By default the API listens on loopback and requires no token, so every user of that host has
-admin access.`,
+By default the API listens on loopback. There, root, the agent's user and the group that owns
+Docker's socket are admins without a token.`,
 	}
 	return cli.Parent(cmd, newAPITokenCreateCommand(env), newAPITokenListCommand(env), newAPITokenRemoveCommand(env))
 }
@@ -87,7 +87,7 @@ project already uses. Options that could grant root on a node, such as host moun
 	f.StringSliceVar(&r.Projects, "project", nil,
 		"`PROJECT` that a deploy token may change (repeatable); use default for jobs without a project")
 	f.StringSliceVar(&r.Allow, "allow", nil, "`WHAT` a deploy token's jobs may use on nodes that also allow it: "+
-		strings.Join(append(api.Allowances(), api.AllowProcess), ", "))
+		strings.Join(append(api.Allowances(), api.AllowNetworkVolumes, api.AllowProcess), ", "))
 	f.StringSliceVar(&r.Domains, "domain", nil, "domain `NAME` that a deploy token's jobs may use, or '*.example.org' for all subdomains")
 	f.StringVar(&expires, "expires", "", "lifetime of the token, such as 30d (default: no expiry)")
 	f.StringVarP(&format, "output", "o", "table", "print in a `FORMAT`: table (only the token), json")

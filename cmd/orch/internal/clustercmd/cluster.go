@@ -97,6 +97,7 @@ Anyone with an unencrypted backup can read all secrets and join the cluster.`,
 			if err != nil {
 				return err
 			}
+			env.AcceptOldServers()
 			b, err := takeBackup(env, cmd, f.dataDir)
 			if err == nil {
 				b, err = saveBackup(env, args[0], b, passphrase, force)

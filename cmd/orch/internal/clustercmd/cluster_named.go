@@ -126,7 +126,7 @@ func askCluster(ctx context.Context, env *console.Env, t console.Target, address
 	if err != nil {
 		return api.Cluster{}, err
 	}
-	defer console.CloseClient(c)
+	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	return c.Cluster(ctx)

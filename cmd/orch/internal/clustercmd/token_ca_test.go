@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
-// withCA is a cluster that names its certificate, unless that is empty as in 0.5.0.
+// withCA is a cluster that names its certificate.
 type withCA struct {
 	*clitest.Fake
 	ca string
@@ -25,9 +25,8 @@ func TestTokenOnAMachineThatIsNoNode(t *testing.T) {
 		code          int
 		out, says     string
 	}{
-		"the certificate":       {"203.0.113.1:7070", "--ca", "PEM\n", exit.Done, "PEM\n", ""},
-		"that of an older node": {"ssh://root@first", "--ca", "", exit.Error, "", "ssh root@first orch token --ca"},
-		"the token of admins":   {"ssh://root@first", "--api", "PEM\n", exit.Error, "", "ssh root@first orch token --api"},
+		"the certificate":     {"203.0.113.1:7070", "--ca", "PEM\n", exit.Done, "PEM\n", ""},
+		"the token of admins": {"ssh://root@first", "--api", "PEM\n", exit.Error, "", "ssh root@first orch token --api"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := map[string]string{"ORCH_API": tt.api, "ORCH_DATA_DIR": t.TempDir()}

@@ -2,6 +2,7 @@ package composecmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -48,8 +50,8 @@ type publisher struct {
 
 func (p publisher) address() string { return net.JoinHostPort(p.URL, strconv.Itoa(p.PublishedPort)) }
 
-// containers returns the tasks of s as they are at that time.
-func (s snapshot) containers(now time.Time) (all []container) {
+// containers returns the tasks of s as they are at that time. PublishOn is [api.Node.PublishOn].
+func (s snapshot) containers(now time.Time, publishOn string) (all []container) {
 	orphans := namesOf(s.orphans())
 	for _, t := range s.tasks {
 		job := s.jobOf(t)
@@ -57,7 +59,7 @@ func (s snapshot) containers(now time.Time) (all []container) {
 			ID: t.ContainerID, Name: t.ID, Names: t.ID, Project: s.name, Service: s.serviceOf(job), Node: t.NodeName,
 			Image:     cmp.Or(t.Image, job.Image),
 			Command:   strconv.Quote(strings.Join(slices.Concat(job.Entrypoint, job.Command), " ")),
-			CreatedAt: output.Timestamp(t.CreatedAt), Health: t.Health, Publishers: publishers(job, t),
+			CreatedAt: output.Timestamp(t.CreatedAt), Health: t.Health, Publishers: publishers(job, t, publishOn),
 			oneOff: deploy.IsOneOff(job), orphan: slices.Contains(orphans, job.Name),
 		}
 		if t.ExitCode != nil {
@@ -77,14 +79,17 @@ func (s snapshot) containers(now time.Time) (all []container) {
 	return all
 }
 
-// publishers returns the ports at which t, a task of job, can be reached.
-func publishers(job api.Job, t api.Task) []publisher {
+// publishers returns the ports at which t, a task of job, can be reached. PublishOn is the address of ingress ports that name none.
+func publishers(job api.Job, t api.Task, publishOn string) []publisher {
 	all := []publisher{}
 	if !t.Runs() {
 		return all
 	}
 	own := filter(t.Ports, func(p api.Port) bool { return !p.Ingress() })
 	for _, p := range slices.Concat(filter(job.Ports, api.Port.Ingress), own) {
+		if p.Ingress() {
+			p.HostIP = cmp.Or(p.HostIP, publishOn)
+		}
 		all = append(all, publisher{cmp.Or(p.HostIP, "0.0.0.0"), p.Target, p.Published, p.Protocol})
 	}
 	return all
@@ -154,8 +159,21 @@ func (s *session) containers(cmd *cobra.Command, services []string) ([]container
 	if err != nil {
 		return nil, err
 	}
-	now, err := s.observe(cmd, p)
-	return filter(now.containers(s.env.Now()), func(c container) bool { return cli.Matches(services, c.Service) }), err
+
+	var all []container
+	err = cli.WithClient(s.env, cmd, func(ctx context.Context, c console.Client) error {
+		now, err := p.observe(ctx, c)
+		if err != nil {
+			return err
+		}
+
+		ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+		defer cancel()
+		self, err := c.Node(ctx, "self")
+		all = now.containers(s.env.Now(), self.PublishOn)
+		return err
+	})
+	return filter(all, func(c container) bool { return cli.Matches(services, c.Service) }), err
 }
 
 func (l *ps) shows(c container) bool {

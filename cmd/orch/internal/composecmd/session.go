@@ -199,7 +199,7 @@ func (s *session) play(ctx context.Context, cmd *cobra.Command, sc script) error
 	return nil
 }
 
-// change runs a step. A dry run prints it, and runs only a deploy, which has a dry run of its own.
+// change runs a step. A dry run prints it, runs the dry run of a deploy, and checks a removal.
 func (s *session) change(ctx context.Context, cmd *cobra.Command, next step) error {
 	if !s.dryRun {
 		return s.run(ctx, cmd, next)
@@ -209,6 +209,12 @@ func (s *session) change(ctx context.Context, cmd *cobra.Command, next step) err
 	if d, isDeploy := next.(deployStep); isDeploy {
 		d.options.DryRun = true
 		return s.run(ctx, cmd, d)
+	}
+	if removal, isRemoval := next.(removeStep); isRemoval {
+		return cli.WithClient(s.env, cmd, func(ctx context.Context, c console.Client) error {
+			jobs, err := c.Jobs(ctx)
+			return cmp.Or(err, deploy.CheckRemoval(jobs, removal.jobs))
+		})
 	}
 	return nil
 }

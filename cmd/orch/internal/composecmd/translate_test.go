@@ -49,7 +49,20 @@ type cluster struct {
 	nodes   []api.Node
 }
 
-func (c *cluster) View() (api.View, bool)                            { return api.View{}, false }
+func (c *cluster) View() (api.View, bool)                                    { return api.View{}, false }
+func (c *cluster) PlainWarning() string                                      { return "" }
+func (c *cluster) Durability() api.Durability                                { return api.Durability{} }
+func (c *cluster) ReadLocally()                                              {}
+func (c *cluster) Close()                                                    {}
+func (c *cluster) CompleteVolumes(context.Context) ([]api.VolumeCopy, error) { return c.volumes, nil }
+func (c *cluster) DeletedVolumes(context.Context) (api.DeletedVolumes, error) {
+	return api.DeletedVolumes{}, nil
+}
+func (c *cluster) PlanVolumeDeletion(context.Context, string) ([]api.VolumeDeletion, error) {
+	return nil, nil
+}
+func (c *cluster) Node(context.Context, string) (api.Node, error) { return api.Node{Self: true}, nil }
+
 func (c *cluster) Jobs(context.Context) ([]api.Job, error)           { return slices.Clone(c.jobs), nil }
 func (c *cluster) Volumes(context.Context) ([]api.VolumeCopy, error) { return c.volumes, nil }
 func (c *cluster) Nodes(context.Context) ([]api.Node, error)         { return c.nodes, nil }

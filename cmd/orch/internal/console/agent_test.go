@@ -1,14 +1,23 @@
 package console
 
-import "testing"
+import (
+	"testing"
 
-func TestCompareVersions(t *testing.T) {
-	for _, c := range []struct {
-		a, b string
-		want int
-	}{{"0.10.0", "0.9.1", 1}, {"0.4.0-dev", "v0.4.0", 0}, {"19.03.15", "20.10", -1}, {"20.10.24+dfsg1", "20.10", 1}, {"", "0.1.0", -1}} {
-		if got := CompareVersions(c.a, c.b); got != c.want {
-			t.Errorf("%q and %q: got %d, want %d", c.a, c.b, got, c.want)
+	"github.com/exitae337/orchestergo/api"
+)
+
+func TestIsTooOld(t *testing.T) {
+	for version, want := range map[string]bool{
+		"0.1.0": true, "0.8.0": true, "0.8.1+1a2b3c4": true,
+		"0.9.0": false, "0.10.0-dev": false, "0.10.0": false, "1.0.0": false,
+		"": false, "dev": false,
+	} {
+		if got := IsTooOld(api.Version{Version: version}); got != want {
+			t.Errorf("%q: got %v, want %v", version, got, want)
 		}
+	}
+
+	if IsTooOld(api.Version{Version: "0.1.0", Wire: [2]int{3, 4}}) {
+		t.Error("got true for a build with the current protocol and a number of its own, want false")
 	}
 }

@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"fmt"
+	"net"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -13,13 +14,25 @@ import (
 // RequestTimeout limits an API request that the node answers at once, as opposed to a stream or a wait.
 const RequestTimeout = 30 * time.Second
 
-// A Client makes requests to the API of a node. Outside of tests it is a [rest.Client]. [As] gives its optional interfaces.
+// A Client makes requests to the API of a node. Outside of tests it is a [rest.Client], which documents the methods.
 type Client interface {
 	api.Service
-	// View returns how the node that sent the last response sees the cluster, or false if that is not known.
-	View() (api.View, bool)
-	// Raw sends a GET request and returns the body of the response.
 	Raw(ctx context.Context, path string) ([]byte, error)
+	SignInCode(ctx context.Context) (api.Session, error)
+	CheckForward(ctx context.Context, name string, port uint16) error
+	ForwardPort(ctx context.Context, name string, port uint16, conn *net.TCPConn) error
+	Dial(ctx context.Context) (net.Conn, error)
+
+	// These describe the responses so far.
+	Address() string
+	View() (api.View, bool)
+	PlainWarning() string
+	Durability() api.Durability
+
+	// ReadLocally is for listings that are put together from many jobs, which would otherwise take a round trip between nodes for each.
+	ReadLocally()
+	OnWrite(f func())
+	Close()
 }
 
 // A Session is what a library gets from the command that calls it: the surroundings, and the way to the cluster that the user has chosen.
@@ -50,34 +63,16 @@ func (env *Env) newClient(t Target, token string) (Client, error) {
 	return env.newHTTPClient(t, token)
 }
 
-// CloseClient closes the connections of c, if it has any.
-func CloseClient(c Client) {
-	if closer, ok := c.(interface{ Close() }); ok {
-		closer.Close()
-	}
-}
-
-// ReadLocally makes c read the connected node's own view. It is for listings that are put together from many jobs, which would otherwise
-// take a round trip between nodes for each job.
-func ReadLocally(c Client) {
-	if reader, ok := c.(interface{ ReadLocally() }); ok {
-		reader.ReadLocally()
-	}
-}
-
 // WarnOfConnection warns if the node that answered c is cut off from the others, if c has sent its token unencrypted, or if one of
 // its writes has reached too few nodes.
 func WarnOfConnection(report output.Reporter, c Client) {
 	if warning := ViewWarning(c); warning != "" {
 		report.Warnf("%s", warning)
 	}
-	if w, ok := c.(interface{ PlainWarning() string }); ok && w.PlainWarning() != "" {
-		report.Warnf("%s", w.PlainWarning())
+	if warning := c.PlainWarning(); warning != "" {
+		report.Warnf("%s", warning)
 	}
-
-	if w, ok := c.(interface{ Durability() api.Durability }); ok {
-		progress.WarnOfDurability(report, "this change", w.Durability())
-	}
+	progress.WarnOfDurability(report, "this change", c.Durability())
 }
 
 // ViewWarning returns a warning if the node that answered has no contact with the other nodes, so that its responses may be

@@ -34,8 +34,8 @@ func (s *screen) admit(ctx context.Context, address string) error {
 	}
 
 	id, err := s.env.ClusterAt(ctx, address, s.context.Token)
-	if api.CodeOf(err) == api.Unauthorized || errors.Is(err, rest.ErrWithheld) {
-		return nil // all roles may ask for the ID, so the request is refused in the same way
+	if code := api.CodeOf(err); code == api.Unauthorized || code == api.NotSupported || errors.Is(err, rest.ErrWithheld) {
+		return nil // all roles may ask for the ID, so the token or the server's version fails the request in the same way
 	}
 	if err == nil && s.context.Cluster != "" && id != s.context.Cluster {
 		err = OtherCluster(&s.context)
@@ -74,7 +74,7 @@ func (env *Env) ClusterAt(ctx context.Context, address, token string) (string, e
 	if err != nil {
 		return "", err
 	}
-	defer CloseClient(c)
+	defer c.Close()
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
 	cluster, err := c.Cluster(ctx)

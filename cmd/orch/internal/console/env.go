@@ -40,6 +40,7 @@ type Env struct {
 // sharedState is what all clients and messages of one command line have in common.
 type sharedState struct {
 	logins    logins
+	gate      versionGate
 	notice    atomic.Pointer[func() string] // returns the line of AnnounceContext
 	announced sync.Once
 	answering atomic.Pointer[string] // the address of a context that was last found in its cluster

@@ -77,9 +77,7 @@ func (env *Env) AnnounceWrites(t Target, c Client) {
 		return fmt.Sprintf("Using %s (%s)", t.Describe(), *address)
 	}
 	env.shared().notice.Store(&notice)
-	if writer, ok := c.(interface{ OnWrite(func()) }); ok {
-		writer.OnWrite(env.AnnounceContext)
-	}
+	c.OnWrite(env.AnnounceContext)
 }
 
 // AnnounceContext says now which cluster the command changes, if a context has decided that. Writes call it by themselves. A command

@@ -62,7 +62,16 @@ func (a *applier) apply(ctx context.Context, c console.Client) error {
 		return err
 	}
 	a.reportApplied()
-	return a.cleanUpOrphans(ctx, c, orphans)
+	if err := a.cleanUpOrphans(ctx, c, orphans); err != nil {
+		return err
+	}
+
+	for name, held := range a.plan.heldDomains {
+		if err := releaseDomainsOf(ctx, c, name, held); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // reportApplied tells the observer that all rollouts have succeeded, and how many services have changed.

@@ -63,7 +63,7 @@ func (p *plan) withDomainsKept(job api.Job) api.Job {
 // open requests.
 func (a *applier) releaseDomains(ctx context.Context, c console.Client, orphans []string) error {
 	for _, job := range a.plan.Jobs() {
-		if err := a.releaseDomainsOf(ctx, c, job.Name); err != nil {
+		if err := releaseDomainsOf(ctx, c, job.Name, a.plan.movedDomains(job.Name)); err != nil {
 			return err
 		}
 	}
@@ -73,10 +73,11 @@ func (a *applier) releaseDomains(ctx context.Context, c console.Client, orphans 
 
 	released := 0
 	for _, name := range orphans {
-		if len(a.plan.movedDomains(name)) == 0 {
+		moved := a.plan.movedDomains(name)
+		if len(moved) == 0 {
 			continue
 		}
-		if err := a.releaseDomainsOf(ctx, c, name); err != nil {
+		if err := releaseDomainsOf(ctx, c, name, moved); err != nil {
 			return err
 		}
 		released++
@@ -88,9 +89,8 @@ func (a *applier) releaseDomains(ctx context.Context, c console.Client, orphans 
 	return ctx.Err()
 }
 
-// releaseDomainsOf rewrites the named job without the domains that have moved to other services. The write does not replace any tasks.
-func (a *applier) releaseDomainsOf(ctx context.Context, c console.Client, name string) error {
-	moved := a.plan.movedDomains(name)
+// releaseDomainsOf rewrites the named job without domains that it has given up. The write does not replace any tasks.
+func releaseDomainsOf(ctx context.Context, c console.Client, name string, moved []api.Domain) error {
 	if len(moved) == 0 {
 		return nil
 	}

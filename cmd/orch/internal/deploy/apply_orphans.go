@@ -34,7 +34,7 @@ func (a *applier) cleanUpOrphans(ctx context.Context, c console.Client, orphans 
 func (a *applier) remove(ctx context.Context, c console.Client, names []string) error {
 	var errs console.ErrorList
 	for _, name := range names {
-		err := a.removeOrphan(ctx, c, name)
+		err := a.removeOrphan(ctx, c, name, names)
 		if err == nil {
 			continue
 		}
@@ -48,13 +48,13 @@ func (a *applier) remove(ctx context.Context, c console.Client, names []string) 
 	return errs.OrNil()
 }
 
-// removeOrphan removes the named job and waits for its tasks to exit. A job that is already gone is not an error.
-func (a *applier) removeOrphan(ctx context.Context, c console.Client, name string) error {
+// removeOrphan removes one of the orphans and waits for its tasks to exit. A job that is already gone is not an error.
+func (a *applier) removeOrphan(ctx context.Context, c console.Client, name string, orphans []string) error {
 	before, err := progress.StatusOf(ctx, c, name)
 	if err != nil {
 		return ignoreJobNotFound(err)
 	}
-	if _, err := c.Remove(ctx, name, api.WriteOptions{}); err != nil {
+	if _, err := RemoveJob(ctx, c, name, orphans, api.WriteOptions{}); err != nil {
 		return ignoreJobNotFound(err)
 	}
 

@@ -1,12 +1,14 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"sync"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
@@ -15,27 +17,34 @@ import (
 // of the old owner's tasks.
 type portHandover struct {
 	oldOwners map[string]map[int]string // by new owner and port: the job that holds the port now
+	services  []compose.Service         // those of the plan
 
 	mu    sync.Mutex        // serializes writes, so that two rollouts never rewrite the same old owner at once
 	etags map[string]string // by name: the current ETag of each old owner that was rewritten
 }
 
-// dryRun asks the cluster for a dry run of writing the job. Ports that the job takes over from other jobs are omitted from the request,
-// because the cluster would reject them as taken, and are added back to the result.
+// isNew reports whether the plan has chosen the number of a job's port. A conflict over it is no error, see [plan.putOnFreePorts].
+func (h *portHandover) isNew(job string, port api.Port) bool {
+	return slices.ContainsFunc(h.services, func(s compose.Service) bool { return s.Job.Name == job && s.IsNewPort(port) })
+}
+
+// dryRun asks the cluster for a dry run of writing the job. Ingress ports that the job takes over from other jobs, or whose numbers can
+// still change, are omitted from the request, because the cluster might reject them as taken. They are added back to the result.
 func (h *portHandover) dryRun(ctx context.Context, c console.Client, job api.Job, opts api.WriteOptions) (api.Job, error) {
 	return h.dryRunWith(job, func(job api.Job) (api.Job, error) { return c.Plan(ctx, job, createOrUpdate, opts) })
 }
 
 // dryRunWith is like dryRun, but calls ask to send the request.
 func (h *portHandover) dryRunWith(job api.Job, ask func(api.Job) (api.Job, error)) (api.Job, error) {
-	oldOwners := h.oldOwners[job.Name]
-	if len(oldOwners) == 0 {
+	isOmitted := func(port api.Port) bool {
+		return port.Ingress() && (h.oldOwners[job.Name][port.Published] != "" || h.isNew(job.Name, port))
+	}
+	if !slices.ContainsFunc(job.Ports, isOmitted) {
 		return ask(job)
 	}
 
 	allPorts := job.Spec().Ports
-	isTakenOver := func(port api.Port) bool { return port.Ingress() && oldOwners[port.Published] != "" }
-	job.Ports = slices.DeleteFunc(slices.Clone(allPorts), isTakenOver)
+	job.Ports = slices.DeleteFunc(slices.Clone(allPorts), isOmitted)
 	planned, err := ask(job)
 	if err != nil {
 		return planned, err
@@ -47,6 +56,48 @@ func (h *portHandover) dryRunWith(job api.Job, ask func(api.Job) (api.Job, error
 		planned.Plan.Action = "update"
 	}
 	return planned, nil
+}
+
+// maxPortMoves limits how often one job gives way to other deploys.
+const maxPortMoves = 10
+
+// putOnFreePorts is put for the job of s, whose new ports another deploy may have taken since they were chosen. Such ports get other
+// numbers. The cluster accepts two writes with the same port at the same moment, so it is checked after a successful write too.
+func (p *plan) putOnFreePorts(ctx context.Context, c console.Client, s compose.Service, opts api.WriteOptions) (api.Written, error) {
+	written, err := p.ports.put(ctx, c, p.withDomainsKept(s.Job), opts)
+	if !slices.ContainsFunc(s.Job.Ports, s.IsNewPort) {
+		return written, err
+	}
+
+	for range maxPortMoves {
+		if code := api.CodeOf(err); err != nil && code != api.PortTaken && code != api.Forbidden {
+			return written, err
+		}
+		jobs, listErr := c.Jobs(ctx)
+		if listErr != nil {
+			return written, cmp.Or(err, fmt.Errorf("cannot determine which ports are taken: %w", listErr))
+		}
+
+		p.ports.mu.Lock()
+		moved := s.MoveNewPorts(append(jobs, p.Jobs()...))
+		p.ports.mu.Unlock()
+		if !moved {
+			return written, err
+		}
+
+		if written.Job.ETag == "" { // no write has succeeded yet
+			written, err = p.ports.put(ctx, c, p.withDomainsKept(s.Job), opts)
+			continue
+		}
+		job := p.withDomainsKept(s.Job)
+		job.Digest = written.Job.Digest
+		var again api.Written
+		again, err = c.Put(ctx, job, api.WriteOptions{IfMatch: written.Job.ETag, KeepDigest: true})
+		if err == nil {
+			written.Job = again.Job
+		}
+	}
+	return written, api.Errorf(api.PortTaken, "cannot find a free port for %s: other deploys keep taking them", s.Job.Name)
 }
 
 // put writes the job. If the job takes over ingress ports, put first removes each port from the job that currently holds it. On failure, it

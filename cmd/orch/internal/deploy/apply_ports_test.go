@@ -2,7 +2,9 @@ package deploy_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
@@ -156,4 +158,52 @@ func TestDeployPrintsItsPorts(t *testing.T) {
 	f.NodeList[0].Self, f.NodeList[0].Address = true, "192.0.2.1:7071"
 	f.ServiceList = []api.NamedService{{Job: "shop-web", Ingress: []api.Port{{Published: 8080}}, Tasks: []api.ServiceTask{{Ready: true}}}}
 	runDeploy(t, f).Want(t, exit.Done, "shop-web is published at http://192.0.2.1:8080")
+
+	f.NodeList[0].PublishOn = "127.0.0.1"
+	runDeploy(t, f).Want(t, exit.Done, "shop-web is published at http://127.0.0.1:8080 (the default address of node")
+}
+
+func publishedBy(t *testing.T, f *clitest.Fake, job string) int {
+	t.Helper()
+	i, err := f.Find(job)
+	testkit.Must(t, err)
+	return f.JobList[i].Ports[0].Published
+}
+
+func TestDeployKeepsAFreePort(t *testing.T) {
+	clitest.Shop(t, portsFile("a=8000-8009", "b=0"))
+	f := strictCluster(t)
+	runDeploy(t, f, "-p", "staging").Want(t, exit.Done)
+	runDeploy(t, f).Want(t, exit.Done)
+	if got := publishedBy(t, f, "shop-a"); got != 8001 {
+		t.Errorf("shop-a has port %d, want 8001, since staging has 8000", got)
+	}
+
+	f.JobList = slices.DeleteFunc(f.JobList, func(job api.Job) bool { return job.Project() == "staging" })
+	free := publishedBy(t, f, "shop-b")
+	runDeploy(t, f).Want(t, exit.Done)
+	if a, b := publishedBy(t, f, "shop-a"), publishedBy(t, f, "shop-b"); a != 8001 || b != free {
+		t.Errorf("after another deploy, the ports are %d and %d, want 8001 and %d", a, b, free)
+	}
+}
+
+// The cluster accepts two writes with the same port if neither node has seen the other one.
+func TestDeployGivesWayOnAFreePort(t *testing.T) {
+	clitest.Shop(t, portsFile("web=0"))
+	f := clitest.ObedientCluster("")
+	put := f.OnPut
+	var rival sync.Once
+	f.OnPut = func(job api.Job, o api.WriteOptions) api.Written {
+		job.Ports = slices.Clone(job.Ports)
+		rival.Do(func() {
+			f.Mu.Lock()
+			defer f.Mu.Unlock()
+			f.JobList = append(f.JobList, api.Job{Name: "rival", Replicas: 1, Ports: job.Ports})
+		})
+		return put(job, o)
+	}
+	runDeploy(t, f).Want(t, exit.Done)
+	if got, taken := publishedBy(t, f, "shop-web"), publishedBy(t, f, "rival"); got == taken {
+		t.Errorf("shop-web has port %d, want another one than its rival", got)
+	}
 }

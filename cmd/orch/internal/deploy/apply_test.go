@@ -15,8 +15,8 @@ func TestDeployPrintsALineForEachService(t *testing.T) {
 	f := clitest.ObedientCluster("")
 	for _, args := range [][]string{nil, nil, {"--detach"}} {
 		got := runDeploy(t, f, append(args, "-p", "my-shop")...).Want(t, exit.Done, " my-shop-a ", " my-shop-b ", " my-shop-c ")
-		if lines := strings.Count(got.Err, "\n"); lines != 4 {
-			t.Errorf("deploy %q: got %s, want a line for each service and one for the project", args, got.Text())
+		if lines := strings.Count(got.Err, "\n"); lines != 5 {
+			t.Errorf("deploy %q: got %s, want a line for each service and one each for the project and its release", args, got.Text())
 		}
 	}
 }

@@ -85,7 +85,7 @@ func (op *operation) applyAsRelease(ctx context.Context, c console.Client) error
 	}
 	if beginErr := op.releases.begin(ctx); beginErr != nil {
 		// Some failures to record the release are only a warning.
-		if err := op.releases.tolerateStoreError(c, beginErr); err != nil {
+		if err := op.releases.tolerateStoreError(beginErr); err != nil {
 			return err
 		}
 	}

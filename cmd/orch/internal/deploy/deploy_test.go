@@ -304,10 +304,9 @@ func TestDeployHandsOutDirectories(t *testing.T) {
 	}
 }
 
-// TestDeployKeepsVolumes has a machine with a volume of docker compose, and one that orch made.
+// TestDeployKeepsVolumes has a machine with a volume of docker compose.
 func TestDeployKeepsVolumes(t *testing.T) {
 	clitest.Shop(t, "services:\n  db:\n    image: postgres:17\n    volumes: [\"pg:/data\"]\n  web:\n    image: nginx:1\n    volumes: [\"cache:/cache\"]\nvolumes: {pg: {}, cache: {}}\n")
-	program(t, "docker", "#!/bin/sh\necho 'shop_pg '\necho shop_cache 17\n")
 	for _, c := range []struct {
 		allow []string
 		known []api.VolumeCopy
@@ -320,6 +319,10 @@ func TestDeployKeepsVolumes(t *testing.T) {
 	} {
 		f := clitest.ObedientCluster("")
 		f.VolumeList = c.known
+		f.Finds = []api.PlanData{{Source: "shop_pg", Node: "12D3KooWhome", NodeName: "self", Foreign: true, Effect: api.DataFound}}
+		if c.allow == nil {
+			f.Finds[0].Effect = api.DataDenied
+		}
 		f.NodeList = []api.Node{{ID: "12D3KooWhome", Name: "self", Status: api.NodeReady, Address: "127.0.0.1:7071",
 			Drivers: []string{"docker"}, Allow: c.allow}}
 		got, bound := runDeploy(t, f), 0

@@ -134,7 +134,7 @@ func (pu *puller) pullImage(ctx context.Context, c console.Client, s compose.Ser
 	}
 
 	// With a digest, all nodes pull the same image. Without one, the next deploy would keep a deployed image.
-	digest, err := pu.plan.newestDigest(ctx, pu.report, c, s)
+	digest, err := pu.plan.newestDigest(ctx, c, s)
 	canUseTag := errors.Is(err, preview.ErrUnresolved) && !pu.plan.keepsImageName(s)
 	if err != nil && !canUseTag {
 		return err

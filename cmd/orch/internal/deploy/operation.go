@@ -86,7 +86,7 @@ func newPlanner(op *operation) *planner {
 		report:   op.report,
 		files:    op.files,
 		releases: op.releases,
-		placer:   &placer{plan: p, opts: op.opts, site: p.site, env: env, engine: engine{env: env}, report: op.report},
+		placer:   &placer{plan: p, opts: op.opts, site: p.site, env: env, report: op.report},
 		data:     &dataChecker{plan: p, opts: op.opts, site: p.site, notes: p.notes, report: op.report},
 	}
 }

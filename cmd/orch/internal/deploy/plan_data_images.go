@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
+	"github.com/exitae337/orchestergo/peer/core/domains"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -172,7 +173,7 @@ func (pl *planner) imageProbe(s compose.Service) api.Job {
 	if len(s.Adopts) > 0 {
 		probe.Constraints = append(probe.Constraints, placement.OnNode(pl.site.host.ID))
 	}
-	return probe
+	return domains.AsProbe(probe, pl.plan.stored[probe.Name])
 }
 
 // reportDataImage tells the user if the service does not get the newest image, or not the one that last ran on its data.

@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -39,22 +38,10 @@ func authPorts(uses []domains.LoginUse, login string) (ports []string) {
 	return ports
 }
 
-// warnOfAccess warns about URL paths that lose their access protection in this deploy, and about paths that will reject all requests
-// because their login service is missing. It runs before the first write, because the command may be interrupted later.
+// warnOfAccess warns about URL paths that will reject all requests because their login service is missing. It runs before the first write,
+// because the command may be interrupted later.
 func (pl *planner) warnOfAccess() {
-	projectJobs := pl.plan.jobsAfter()
-	if pl.opts.Prune {
-		orphans := pl.plan.orphans()
-		projectJobs = slices.DeleteFunc(projectJobs, func(job api.Job) bool { return slices.Contains(orphans, job.Name) })
-	}
-
-	before := slices.Concat(pl.plan.storedJobs(), pl.plan.otherJobs)
-	after := slices.Concat(projectJobs, pl.plan.otherJobs)
-	for _, lost := range domains.LostGuards(before, after) {
-		pl.report.Warnf("with this deploy, %s", lost)
-	}
-
-	uses := domains.LoginUses(after)
+	uses := domains.LoginUses(pl.plan.clusterAfter(pl.opts.Prune))
 	for _, job := range pl.plan.Jobs() {
 		for _, warning := range domains.MissingLogins(job, uses) {
 			pl.report.Warnf("%s", warning.Detail)

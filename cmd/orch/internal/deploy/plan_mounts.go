@@ -9,17 +9,18 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/peer/core/domains"
 )
 
 // preserveBindMounts rebuilds the plan using the project's deployed state, so that an existing bind mount is not replaced by
-// an uploaded copy of the files. It must be called directly after the first readJobs, because it discards other changes to
-// the plan.
+// an uploaded copy of the files, and ports get their final numbers and addresses. It must be called directly after the first
+// readJobs, because it discards other changes to the plan.
 func (pf *projectFiles) preserveBindMounts(ctx context.Context, c console.Client) error {
 	deployed, err := pf.readDeployed(ctx, c)
 	if err != nil {
 		return err
 	}
-	if len(deployed.Jobs) == 0 && len(deployed.Data) == 0 {
+	if len(deployed.Jobs) == 0 && len(deployed.Data) == 0 && len(deployed.Others) == 0 && len(deployed.InDocker) == 0 {
 		return nil
 	}
 
@@ -67,6 +68,10 @@ func (pf *projectFiles) readDeployed(ctx context.Context, c console.Client) (com
 		}
 		pf.plan.inheritNodeDir()
 		deployed.InNodeDir = pf.plan.hasNodeDir()
+	}
+
+	if err := pf.readPortFacts(ctx, c, &deployed); err != nil {
+		return deployed, err
 	}
 
 	var err error
@@ -149,7 +154,7 @@ func dataProbeJob(s compose.Service, stored api.Job) api.Job {
 		}
 		probe.Volumes = append(probe.Volumes, api.Volume{Type: "bind", Source: file.Path, Target: file.Target()})
 	}
-	return probe
+	return domains.AsProbe(probe, stored)
 }
 
 // nameAnonymous assigns the plan's anonymous volumes their names in the cluster.

@@ -19,7 +19,6 @@ type placer struct {
 	opts   *Options
 	site   *site
 	env    *console.Env
-	engine engine
 	report output.Reporter
 
 	hostPermissions []string // what the host has to allow (orch start --allow) for the services placed on it
@@ -38,13 +37,17 @@ func (pc *placer) placeLocal(ctx context.Context, c console.Client) error {
 		return err
 	}
 	pc.plan.inheritNodeDir()
-	recorded, err := pc.dropRecordedAdoptions(lookupCtx, c)
+
+	records, err := readVolumes(lookupCtx, c)
 	if err != nil {
-		return err
+		return fmt.Errorf("cannot list volumes: %w", err)
 	}
+	pc.warnOfNameClashes(records)
+	recorded := pc.dropRecordedAdoptions(records)
 	if err := pc.findHost(lookupCtx, c); err != nil {
 		return err
 	}
+	pc.dropStaleAdoptions(records)
 
 	if err := pc.searchVolumes(ctx, c, recorded); err != nil {
 		return err

@@ -2,12 +2,97 @@ package deploy
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"io"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
+
+// readPortFacts adds to deployed what decides the numbers and addresses of the plan's ports.
+func (pf *projectFiles) readPortFacts(ctx context.Context, c console.Client, deployed *compose.Deployed) error {
+	if !slices.ContainsFunc(pf.plan.Jobs(), func(job api.Job) bool { return len(job.Ports) > 0 }) {
+		return nil
+	}
+	deployed.Others = pf.plan.otherJobs
+
+	networks := pf.project.ExternalNetworksWithPorts()
+	if len(networks) == 0 {
+		return nil
+	}
+	if err := pf.site.findConnectedNode(ctx, c); err != nil {
+		return err
+	}
+	if !pf.site.remote { // the networks of a laptop say nothing about the cluster
+		deployed.InDocker = pf.engine.portPolicies(ctx, networks)
+	}
+	return nil
+}
+
+// portPolicies returns those of the named networks that exist in the local engine and restrict ports.
+func (e engine) portPolicies(ctx context.Context, names []string) map[string]compose.PortPolicy {
+	// The command fails if a network is missing, which is usual, but still prints the others.
+	var out strings.Builder
+	_ = e.runWith(ctx, nil, nil, &out, io.Discard, append([]string{"network", "inspect", "--"}, names...)...)
+	var networks []struct {
+		Name     string
+		Internal bool
+		Options  map[string]string
+	}
+	_ = json.Unmarshal([]byte(out.String()), &networks) // without Docker, there is no output and no network
+
+	policies := map[string]compose.PortPolicy{}
+	for _, n := range networks {
+		if address := n.Options[compose.HostBindingOption]; n.Internal || address != "" {
+			policies[n.Name] = compose.PortPolicy{Internal: n.Internal, Address: address}
+		}
+	}
+	return policies
+}
+
+// closeInternalPorts removes the ports of a job that has only internal networks, which the cluster would refuse, and tells the user.
+func (rp *rollbackPlanner) closeInternalPorts(service string, job *api.Job) {
+	if len(job.Ports) == 0 || !job.HasOnlyInternalNetworks(rp.plan.otherJobs) {
+		return
+	}
+
+	udp := output.Texts(job.UDPPorts(), func(port int) string { return fmt.Sprint(port, "/udp") })
+	job.Ports = nil
+	job.Labels = maps.Clone(job.Labels)
+	if err := job.Expose(udp); err != nil {
+		rp.report.Warnf("other services cannot reach the UDP ports of %s: %v", service, err)
+	}
+	rp.report.Notef("The ports of %s are not published, because all its networks are internal", service)
+}
+
+// keepHostBindings keeps a rollback from opening the ports that a network of the stored job restricts to one address.
+func keepHostBindings(job *api.Job, stored api.Job) {
+	bindings := stored.Labels[api.LabelHostBindings]
+	if bindings == "" || job.Labels[api.LabelHostBindings] != "" {
+		return
+	}
+
+	job.Labels = maps.Clone(job.Labels)
+	job.Labels[api.LabelHostBindings] = bindings
+	job.Ports = slices.Clone(job.Ports)
+	for i, port := range job.Ports {
+		at := slices.IndexFunc(stored.Ports, func(p api.Port) bool { return p.Target == port.Target && !p.OnAllAddresses() })
+		if port.HostIP != "" || at < 0 {
+			continue
+		}
+
+		job.Ports[i].HostIP = stored.Ports[at].HostIP
+		if api.CheckIngressIP(stored.Ports[at].HostIP) != nil {
+			job.Ports[i].Mode = "host"
+		}
+	}
+}
 
 // checkPorts fails if a service requests an ingress port that another job will continue to use. Ports that move between jobs of the project
 // are recorded in plan.ports.
@@ -27,8 +112,12 @@ func (pl *planner) checkPorts(ctx context.Context, c console.Client) error {
 	handover := &pl.plan.ports
 	handover.oldOwners = map[string]map[int]string{}
 	handover.etags = map[string]string{}
+	handover.services = pl.plan.Services
 	for _, job := range planned {
 		for _, port := range job.Ports {
+			if handover.isNew(job.Name, port) {
+				continue
+			}
 			oldOwner, err := pl.oldPortOwner(job, port, planned, stored)
 			if err != nil {
 				return fmt.Errorf("cannot deploy %s (nothing was changed): %w", pl.plan.Project, err)

@@ -45,7 +45,7 @@ func TestDeployBesideCompose(t *testing.T) {
 		{"another program", on("vps1", "backup", "restic:1", "shop_pg", false), "", 1},
 		{"one that only reads", on("vps1", "shop", "postgres:16", "shop_pg", true), "", 1},
 		{"another volume", on("vps1", "shop", "postgres:16", "shop_pg2", false), "", 1},
-		{"nodes of an older release", map[string][]api.ComposeContainer{},
+		{"nodes that do not respond", map[string][]api.ComposeContainer{},
 			"warning: cannot check whether docker compose is still running this project on old, vps1", 1},
 	} {
 		f := clitest.ObedientCluster("")

@@ -107,7 +107,7 @@ func (pr *preparer) makeLocalDirs(ctx context.Context, c console.Client) error {
 }
 
 // missingDisk returns the mount point of a missing disk that should hold a directory of the project's
-// host, or "". A node that is too old or not allowed to look knows of no disk.
+// host, or "". A node that is not allowed to look knows of no disk.
 func (pr *preparer) missingDisk(ctx context.Context, c console.Client, dir string) (string, error) {
 	answer, err := preparePath(ctx, c, api.PathRequest{Node: string(pr.site.host.ID), Path: dir})
 	if isRejection(err) {
@@ -144,7 +144,7 @@ func (pr *preparer) adoptVolumesOf(ctx context.Context, c console.Client, s *com
 			return fmt.Errorf("cannot use volume %s on %s: %w", volume.Source, pr.plan.hostName(), err)
 		}
 		if err != nil {
-			// The node may run an older version of orch, or the token may lack permission.
+			// The token may lack permission.
 			pr.report.Warnf("%s can run only on node %s, because its volume could not be registered: %v",
 				s.Name, pr.plan.hostName(), err)
 			s.Job.Constraints = append(s.Job.Constraints, placement.OnNode(pr.site.host.ID))

@@ -183,14 +183,13 @@ func (b *builder) localArchitecture(ctx context.Context, image string) string {
 // imagesElsewhere returns the names of the images that only nodes with another architecture than
 // the connected node have. Such images are never sent to the connected node.
 func (b *builder) imagesElsewhere(ctx context.Context, c console.Client) map[string]bool {
-	lister, err := console.As[api.ImageLister](c)
-	if err != nil || len(b.plan.stored) == 0 || len(archsOf(b.targets.nodes)) < 2 {
+	if len(b.plan.stored) == 0 || len(archsOf(b.targets.nodes)) < 2 {
 		return nil
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	list, err := lister.ListImages(ctx)
+	list, err := c.ListImages(ctx)
 	if err != nil {
 		return nil // the images are built again
 	}

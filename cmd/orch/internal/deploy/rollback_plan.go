@@ -57,6 +57,7 @@ func (rp *rollbackPlanner) planServices(facts rollbackFacts) error {
 		}
 		rp.plan.Disabled = append(rp.plan.Disabled, name)
 	}
+	rp.keepPathsProtected()
 	rp.keepAuthServices(facts.history)
 
 	orderServices(rp.plan.Services, rp.plan.target.Services)
@@ -130,6 +131,8 @@ func (rp *rollbackPlanner) planService(s *rollbackService, history releaseHistor
 
 	rp.keepCopies(s, &job, stored)
 	rp.keepAccessProtection(&job, stored, history)
+	rp.closeInternalPorts(s.name, &job)
+	keepHostBindings(&job, stored)
 	if warning := jobspec.UnpinnedWarning(job, stored); warning != "" {
 		rp.report.Warnf("%s", warning)
 	}

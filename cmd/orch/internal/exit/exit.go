@@ -93,7 +93,7 @@ func refusalCode(code api.Code) int {
 		return NotFound
 	case api.JobExists, api.TokenExists, api.Stale, api.KeyReused, api.AmbiguousName, api.NodeAlive, api.OtherCluster, api.NotScalable,
 		api.NewerRelease, api.NotRunning, api.NotMovable, api.TableFull, api.SecretInUse, api.VolumeDiffers, api.PortTaken,
-		api.DomainTaken, api.RelayInUse:
+		api.DomainTaken, api.GuardLost, api.RelayInUse, api.NeedsIsolation:
 		return Refused
 	case api.NotReady, api.ClockOff, api.TooMany:
 		return Unreachable
@@ -143,7 +143,7 @@ func Hint(err error) string {
 		return "the request timed out; select another node with --api or ORCH_API"
 	case !errors.As(err, &e):
 		return ""
-	case e.Code == api.Unauthorized && !errors.Is(err, rest.ErrWithheld): // the node's hint is for HTTP clients
+	case e.Code == api.Unauthorized && !errors.Is(err, rest.ErrWithheld) && e.Hint != rest.LocalUserHint: // the others are for HTTP clients
 		return "set ORCH_TOKEN to an API token, or ORCH_TOKEN_FILE to the path of a token file " +
 			"(to create a token, run on a node: orch api-token create NAME --role ROLE; for the admin token: orch token --api)"
 	case e.Hint != "":

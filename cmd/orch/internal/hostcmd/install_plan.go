@@ -9,10 +9,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/gossip/ipscope"
+	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
 // maxSkew is how far the clock of a machine may be from that of the seed. At twice as much, a node refuses to create jobs.
@@ -45,7 +47,7 @@ func decide(c candidate, seed machine.Facts, settings machine.Settings) (plan, c
 		Send:  c.Program == "" || !c.Packaged && c.Unit == "" && c.Cluster == "",
 		Unit:  c.Unit == "",
 		Start: c.PID == 0,
-		Join:  c.Name != seed.Name && !isMember(c.Facts, seed),
+		Join:  c.Name != seed.Name && (!isMember(c.Facts, seed) || needsReadmission(c.Facts, seed)),
 	}
 	settings = effective(c.Facts, settings)
 	problems := slices.Concat(checkSystem(c.Facts), c.CheckDirs(), checkDocker(c.Facts, settings), checkCluster(c, seed, settings))
@@ -68,6 +70,18 @@ func decide(c candidate, seed machine.Facts, settings machine.Settings) (plan, c
 
 // isMember reports whether f has the secret of the seed's cluster.
 func isMember(f, seed machine.Facts) bool { return f.Cluster != "" && f.Cluster == seed.Cluster }
+
+// isBanned reports whether the agent of f knows that its node was removed from its cluster.
+func isBanned(f machine.Facts) bool { return f.Agent != nil && f.Agent.Self.HasAlarm(api.AlarmRemoved) }
+
+// needsReadmission reports whether f, which has the secret of the seed's cluster, was removed from it. An agent that is cut off does not
+// know that yet. The result is false while the agent is stopped.
+func needsReadmission(f, seed machine.Facts) bool {
+	if f.Agent == nil || seed.Agent == nil {
+		return isBanned(f)
+	}
+	return isBanned(f) || !slices.ContainsFunc(seed.Agent.Nodes, func(n api.Node) bool { return n.ID == f.Agent.Self.ID })
+}
 
 // effective returns the settings with which the agent of f will run. An agent that runs already keeps its own.
 func effective(f machine.Facts, given machine.Settings) machine.Settings {
@@ -114,7 +128,7 @@ func checkDocker(f machine.Facts, settings machine.Settings) console.ErrorList {
 		return refuse("run on the host: systemctl enable --now docker", "Docker is not responding")
 	case f.Docker.Snap:
 		return refuse(get, "Docker was installed from snap, which cannot run orch tasks")
-	case console.CompareVersions(f.Docker.Version, "20.10") < 0:
+	case wire.CompareVersions(f.Docker.Version, "20.10") < 0:
 		return refuse(get, "Docker %s is too old", f.Docker.Version)
 	case f.Docker.Arch != "" && f.Docker.Arch != f.Arch:
 		return refuse("install a 64-bit operating system with Docker for "+f.Arch+": a 64-bit kernel is not enough",
@@ -153,6 +167,8 @@ func checkCluster(c candidate, seed machine.Facts, settings machine.Settings) co
 	case c.Cluster == "" && settings["ORCH_JOIN"] != "":
 		return refuse("remove ORCH_JOIN from "+machine.SettingsPath+" on the host",
 			"the agent is configured to join %s", settings["ORCH_JOIN"])
+	case c.Name == seed.Name && isBanned(c.Facts):
+		return refuse("to readmit it, list a member of the cluster first", "the node was removed from its cluster")
 	case c.Name == seed.Name || c.Cluster == "" || isMember(c.Facts, seed):
 		return nil
 	case c.Agent == nil:

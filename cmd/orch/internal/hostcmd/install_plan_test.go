@@ -29,6 +29,7 @@ func run(c *candidate, cluster string, others ...string) {
 
 func TestDecide(t *testing.T) {
 	all := plan{Send: true, Unit: true, Start: true, Join: true}
+	ban := func(c *candidate) { c.Agent.Self.Alarms = []api.Alarm{{Code: api.AlarmRemoved}} }
 	stop := func(c *candidate) { c.PID, c.Agent, c.Listens = 0, nil, nil }
 	for _, tt := range []struct {
 		name   string
@@ -46,6 +47,7 @@ func TestDecide(t *testing.T) {
 		{name: "alone and empty", change: func(c *candidate) { run(c, "own") }, want: plan{Join: true}},
 		{name: "a member", change: func(c *candidate) { run(c, "ours", "a"); c.Ahead = time.Hour }},
 		{name: "a member that is stopped", change: func(c *candidate) { run(c, "ours"); stop(c) }, want: plan{Start: true}},
+		{name: "a removed node", change: func(c *candidate) { run(c, "ours", "a"); ban(c) }, want: plan{Join: true}},
 		{name: "it has left", change: func(c *candidate) { run(c, ""); stop(c) }, want: plan{Start: true, Join: true}},
 		{name: "the seed, with jobs", change: func(c *candidate) { run(c, "ours"); c.Name, c.Jobs = "seed", 1 }},
 		{name: "no Docker, and none wanted", change: func(c *candidate) { c.Docker = nil },
@@ -54,6 +56,7 @@ func TestDecide(t *testing.T) {
 			given: machine.Settings{"ORCH_PORTS": "8000"}, want: all},
 
 		{name: "another cluster", change: func(c *candidate) { run(c, "own", "x", "y") }, says: "already in another cluster, with x, y"},
+		{name: "a removed seed", change: func(c *candidate) { run(c, "ours", "a"); ban(c); c.Name = "seed" }, says: "was removed"},
 		{name: "jobs", change: func(c *candidate) { run(c, "own"); c.Jobs = 2 }, says: "its own cluster, with 2 jobs"},
 		{name: "only a secret", change: func(c *candidate) { run(c, "own"); c.Secrets = 1 }, says: "1 secret"},
 		{name: "only a volume", change: func(c *candidate) { run(c, "own"); c.Volumes = 1 }, says: "1 volume"},

@@ -1,5 +1,5 @@
 # Replaces the agent with one of the program $new, and goes back to $old if that does not come up. Without these two it keeps the program.
-# It reloads the agent if both programs and the unit can do that, and otherwise restarts it.
+# It reloads the agent if the agent and its unit can do that, and otherwise restarts it.
 # A unit of its own runs this script, so that it gets to its end without a connection. It needs nothing of the new program.
 #
 # It writes $result: a line with the outcome and the hundredths of a second for which no agent was up, and then what the new one logged.
@@ -87,7 +87,13 @@ finish() {
 }
 clock() { date +%s.%6N; }
 
-# Units of 0.4.0 and earlier get what a reload needs from a drop-in.
+# log_end prints the time up to which the log is the new agent's. The journal dates a line when it reads it, which is late on a busy host.
+log_end() {
+	timeout 2 journalctl --sync >/dev/null 2>&1
+	clock
+}
+
+# A unit file that 0.4.0 or earlier has written is still in use on some hosts. A drop-in adds what a reload needs.
 drop_in=/etc/systemd/system/orch.service.d/orch-reload.conf
 add_drop_in() {
 	mkdir -p "${drop_in%/*}"
@@ -103,7 +109,7 @@ remove_drop_in() {
 
 # replace has the agent of the new program come up. Its arguments and results are those of start.
 replace() {
-	if [ -n "$reloads" ] && [ -S "$dir/reload/$agent.sock" ] && property ExecReload | grep -q ' reload orch.service ;'; then
+	if [ -S "$dir/reload/$agent.sock" ] && property ExecReload | grep -q ' reload orch.service ;'; then
 		since=$(clock)
 		if systemctl --job-mode=ignore-dependencies reload orch.service; then
 			start "$@"
@@ -122,8 +128,7 @@ replace() {
 
 gap=0 restored= added=
 if [ -n "$new" ]; then mv -f "$new" "$orch" || finish unchanged; fi
-reloads=$(timeout -s KILL 10 "$orch" systemd 2>/dev/null | grep '^ExecReload=')
-if [ -n "$reloads" ] && [ "$(property CanReload)" = no ]; then
+if [ "$(property CanReload)" = no ]; then
 	added=yes
 	add_drop_in
 fi
@@ -132,7 +137,6 @@ had_failed=$(ls "$dir/reload/failed" 2>/dev/null)
 agent=$(property MainPID)
 began=$(now)
 if replace "${old:-$orch}" $up_limit && lasts; then
-	[ -n "$reloads" ] || remove_drop_in
 	finish up
 fi
 
@@ -143,11 +147,11 @@ if [ -n "$old" ]; then
 fi
 [ -z "$added" ] || remove_drop_in
 if [ "$(property MainPID)" = "$agent" ]; then # it has outlived a reload that failed
-	failed=$(clock)
+	failed=$(log_end)
 	start "/proc/$agent/exe" $(($(now) - began + 800)) && finish "$failure" "$failed"
 fi
-[ -n "$old" ] || finish down "$(clock)"
+[ -n "$old" ] || finish down "$(log_end)"
 stop $(($(now) - began + 100)) # a second in which it can tell the other nodes to wait for it
-failed=$(clock)
+failed=$(log_end)
 start "$old" $back_limit && finish "$failure" "$failed"
-finish down "$(clock)"
+finish down "$(log_end)"

@@ -108,7 +108,7 @@ func (c *uninstallCommand) check(ctx context.Context, machines []*machine.Machin
 		}
 		var volumes []api.VolumeCopy
 		_ = m.Ask(ctx, machine.Question{Command: "volume ls", Answer: &volumes}) // early releases have none, and all volumes stay anyway
-		if end == nil {
+		if end == nil && !isBanned(m.Facts) {
 			preview.Evacuation(c.env.Report(), volumes, m.Agent.Self.ID, nil)
 		}
 		for _, v := range volumes {
@@ -178,7 +178,7 @@ func (c *uninstallCommand) leave(ctx context.Context, m *machine.Machine, flag s
 	if m.Cluster == "" {
 		return nil
 	}
-	if m.Agent.Self.Tasks > 0 && flag == "" {
+	if m.Agent.Self.Tasks > 0 && flag == "" && !isBanned(m.Facts) {
 		m.Notef("leaving the cluster; %s to move first", output.Count(m.Agent.Self.Tasks, "task"))
 	} else {
 		m.Notef("leaving the cluster")

@@ -7,7 +7,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // cluster returns the machines of members with these states, which are named a, b and so on.
@@ -70,7 +69,7 @@ func TestEndingOf(t *testing.T) {
 
 func TestRemark(t *testing.T) {
 	listed := []api.VolumeCopy{{Name: "db", Used: true}, {Name: "moved"}, {Name: "kept", Origin: api.OriginManual, SetAside: true},
-		{Name: "late", Used: true, Reason: reason.New(reason.SetAside, "late writes").String()}}
+		{Name: "late", Used: true, SetAside: true}}
 	for _, tt := range []struct {
 		kind, name string
 		ends       bool

@@ -55,7 +55,7 @@ the agent. If the new agent is not ready in time, the host rolls back automatica
 seconds, even if the SSH connection is lost. The next host is upgraded only when the node is
 ready and its tasks are running as before. The command is safe to run again.
 
-Connections to tasks stay open.
+Connections to tasks stay open. All running nodes must have orch 0.9.0 or later.
 
 A binary that belongs to the orch package is not replaced. Upgrade the package first, then run
 this command to reload the agents. Settings are not changed.`,
@@ -63,6 +63,7 @@ this command to reload the agents. Settings are not changed.`,
   orch upgrade --from dist admin@pi`,
 		Args: machine.SomeMachines,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			env.AcceptOldServers() // checkUpgrade refuses them, and names all of them
 			c.log, c.source = machine.NewLog(env.Report()), machine.NewSource(version, from)
 			c.machines, err = machine.Parse(args, c.log)
 			if err != nil {
@@ -101,6 +102,8 @@ func (c *upgradeCommand) check(ctx context.Context, named *machine.NamedAPI) err
 	c.programs = map[*machine.Machine]*machine.Program{}
 	for _, m := range c.machines {
 		if m.Packaged {
+			err := checkVersions(m.Name, m.Agent.Version, m.Agent.Installed, c.downgrade)
+			problems = append(problems, console.ErrorsIn(err)...)
 			continue
 		}
 		var err error

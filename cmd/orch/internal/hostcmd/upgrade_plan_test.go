@@ -28,12 +28,59 @@ func TestCheckUpgrade(t *testing.T) {
 		"b: the agent is not responding":              func(f *machine.Facts) { f.Agent = nil },
 		"b: node d is unreachable":                    func(f *machine.Facts) { f.Agent.Self = members[3] },
 		"b: not in the same cluster as a":             func(f *machine.Facts) { f.Cluster = "other" },
+		"b: the agent runs orch 0.8.0":                func(f *machine.Facts) { f.Agent.Version = release("0.8.0", 1, 3) },
 		"b: same host as a":                           func(f *machine.Facts) { f.Hostname = "a" },
 	} {
 		all := []machine.Facts{member(0), member(1)}
 		change(&all[1])
 		if got := checkUpgrade(all).OrNil(); (got == nil) != (want == "") || !strings.Contains(fmt.Sprint(got), want) {
 			t.Errorf("got %v, want %q", got, want)
+		}
+	}
+}
+
+func release(version string, oldest, newest int) api.Version {
+	return api.Version{Version: version, Wire: [2]int{oldest, newest}}
+}
+
+func TestCheckUpgradeBesideAnUnlistedNode(t *testing.T) {
+	for _, tt := range []struct {
+		version string
+		status  api.NodeStatus
+		refused bool
+	}{
+		{"0.8.0+1a2b3c4", api.NodeReady, true},
+		{"0.9.0+1a2b3c4", api.NodeReady, false},
+		{"0.10.0-dev", api.NodeReady, false},
+		{"", api.NodeReady, false},
+		{"0.8.0", api.NodeFailed, false},
+		{"0.8.0", api.NodeLeft, false},
+	} {
+		listed := member(0)
+		listed.Agent.Nodes = []api.Node{members[0], {ID: "x", Name: "x", Status: tt.status, Version: tt.version}}
+		if got := checkUpgrade([]machine.Facts{listed}).OrNil(); (got != nil) != tt.refused {
+			t.Errorf("%+v: got %v", tt, got)
+		}
+	}
+}
+
+func TestCheckVersions(t *testing.T) {
+	eighth, ninth, tenth := release("0.8.0", 1, 3), release("0.9.0", 1, 3), release("0.10.0-dev", 3, 4)
+	for _, tt := range []struct {
+		from, to  api.Version
+		downgrade bool
+		want      string // part of the error
+	}{
+		{ninth, tenth, false, ""},
+		{tenth, tenth, false, ""},
+		{tenth, ninth, false, "which is newer than 0.9.0"},
+		{tenth, ninth, true, ""},
+		{tenth, eighth, true, "cannot downgrade to orch 0.8.0"},
+		{ninth, release("0.11.0", 4, 5), false, "not compatible"},
+	} {
+		got := checkVersions("m", tt.from, tt.to, tt.downgrade)
+		if (got == nil) != (tt.want == "") || !strings.Contains(fmt.Sprint(got), tt.want) {
+			t.Errorf("%+v: got %v", tt, got)
 		}
 	}
 }
@@ -56,23 +103,6 @@ func TestStepOf(t *testing.T) {
 	} {
 		if got := stepOf(tt.packaged, tt.file, tt.running, "new"); got != tt.want {
 			t.Errorf("%+v: got %d", tt, got)
-		}
-	}
-}
-
-func TestCheckVersions(t *testing.T) {
-	from := api.Version{Version: "0.4.0", Wire: [2]int{2, 3}}
-	for _, tt := range []struct {
-		to            api.Version
-		downgrade, ok bool
-	}{
-		{api.Version{Version: "0.10.0", Wire: [2]int{3, 4}}, false, true}, {from, false, true},
-		{api.Version{Version: "0.9.0", Wire: [2]int{4, 4}}, true, false},
-		{api.Version{Version: "0.3.0", Wire: [2]int{1, 2}}, false, false},
-		{api.Version{Version: "0.3.0", Wire: [2]int{1, 2}}, true, true},
-	} {
-		if err := checkVersions("m", from, tt.to, tt.downgrade); (err == nil) != tt.ok {
-			t.Errorf("%+v: got %v", tt, err)
 		}
 	}
 }

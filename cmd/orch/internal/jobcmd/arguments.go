@@ -28,7 +28,7 @@ func resolveNames(env *console.Env, cmd *cobra.Command, project string, args []s
 	if err != nil {
 		return nil, err
 	}
-	defer console.CloseClient(c)
+	defer c.Close()
 	return console.InProject(cmd.Context(), c, project, args)
 }
 

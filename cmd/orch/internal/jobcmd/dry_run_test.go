@@ -40,7 +40,6 @@ func TestWritesHeedThePlan(t *testing.T) {
 		{"update web -d -e A=b", previewing{data: other}, exit.Done, "", true},
 		{update, previewing{data: []api.PlanData{{Effect: api.CopiesEnded}}}, exit.Refused, "--copies 0", false},
 		{update, previewing{err: busy}, exit.Unreachable, "it is busy", false},
-		{update, previewing{}, exit.Done, "cannot check how this change affects volumes", true},
 		{"run --like web -- ls", previewing{err: busy}, exit.NoExec, "cannot locate the data of web", false},
 	} {
 		c.cluster.Fake = clitest.WithJobs(clitest.Steps(nil), "web")

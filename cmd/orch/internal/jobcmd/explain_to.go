@@ -56,7 +56,7 @@ func readReach(ctx context.Context, c console.Client, job, service string) (reac
 	if err != nil {
 		return reach{}, err
 	}
-	list, err := console.AskNetworks(ctx, c, api.NetworkServer.Networks)
+	list, err := c.Networks(ctx)
 	if err != nil {
 		return reach{}, err
 	}

@@ -2,7 +2,6 @@ package jobcmd_test
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -90,31 +89,6 @@ func TestLogsWithAText(t *testing.T) {
 	got.Want(t, exit.Done).WantOut(t, "").WantErr(t, "no lines contain warn|err; --grep does not support regular expressions\n")
 }
 
-// Older nodes cannot filter logs by project, so they are asked for its jobs by name.
-func TestLogsOfAProject(t *testing.T) {
-	for _, older := range []bool{false, true} {
-		f, names, asked := writes(nil, line("shop-web.0", "one"))
-		f.JobList = []api.Job{{Name: "shop-web", Labels: map[string]string{api.LabelProject: "shop"}}}
-		if logs := f.OnLogs; older {
-			f.OnLogs = func(ctx context.Context, of []string, o api.LogOptions, each func(api.LogLine) error) error {
-				if o.Project != "" {
-					return api.Errorf(api.BadQuery, "the parameter project is not known here")
-				}
-				return logs(ctx, of, o, each)
-			}
-		}
-		got := clitest.Orch(f, "logs", "-p", "shop")
-		if want := map[bool]string{false: "[] shop", true: "[shop-web] "}[older]; got.Out != "shop-web.0 | one\n" && got.Out != "one\n" ||
-			fmt.Sprint(*names, " ", asked.Project) != want {
-			t.Errorf("older %v: got %s, asked for %v with %+v", older, got.Text(), *names, *asked)
-		}
-		if got := clitest.Orch(f, "logs", "-p", "shop", "web"); got.Code != 0 || !slices.Equal(*names, []string{"shop-web"}) ||
-			asked.Project != "" {
-			t.Errorf("one service: got %s, asked for %v with %+v", got.Text(), *names, *asked)
-		}
-	}
-}
-
 func TestLogsThatCannotBeRead(t *testing.T) {
 	for _, c := range []struct {
 		end  error
@@ -140,5 +114,20 @@ func TestFollowedLogsEndWithCtrlC(t *testing.T) {
 	got := clitest.InTime(t, f, clitest.Setup{Interrupt: 10 * time.Millisecond, Args: []string{"logs", "-f", "web"}})
 	if got.Out != "web.0 | one\n" || got.Err != "" || got.Code != exit.Interrupted || !asked.Follow {
 		t.Errorf("got %s, asked with %+v", got.Text(), *asked)
+	}
+}
+
+func TestLogsOfAProject(t *testing.T) {
+	f, names, asked := writes(nil, line("shop-web.0", "one"))
+	f.JobList = []api.Job{{Name: "shop-web", Labels: map[string]string{api.LabelProject: "shop"}}}
+
+	got := clitest.Orch(f, "logs", "-p", "shop")
+	if got.Out != "shop-web.0 | one\n" && got.Out != "one\n" || len(*names) > 0 || asked.Project != "shop" {
+		t.Errorf("all services: got %s, asked for %v with %+v", got.Text(), *names, *asked)
+	}
+
+	got = clitest.Orch(f, "logs", "-p", "shop", "web")
+	if got.Code != 0 || !slices.Equal(*names, []string{"shop-web"}) || asked.Project != "" {
+		t.Errorf("one service: got %s, asked for %v with %+v", got.Text(), *names, *asked)
 	}
 }

@@ -49,7 +49,7 @@ formats show the last known state, with the reason in the field "unknown".`,
 				func(ctx context.Context, c console.Client) (output.List[api.Task], error) {
 					names := jobs
 					if project != "" {
-						console.ReadLocally(c)
+						c.ReadLocally()
 
 						var err error
 						names, err = console.InProject(ctx, c, project, jobs)

@@ -85,7 +85,7 @@ func withoutSteps(env *console.Env, cmd *cobra.Command, names []string) ([]strin
 	if err != nil {
 		return nil, err
 	}
-	defer console.CloseClient(c)
+	defer c.Close()
 
 	ctx, cancel := context.WithTimeout(cmd.Context(), console.RequestTimeout)
 	defer cancel()

@@ -69,8 +69,8 @@ func TestRun(t *testing.T) {
 func TestRunWarnsOfPorts(t *testing.T) {
 	f := clitest.NewCluster(clitest.Steps([]api.Task{clitest.Task(0, api.Running, "n1")}))
 	f.ServiceList = []api.NamedService{
-		{Job: "web", Tasks: []api.ServiceTask{{Ready: true}}, Reason: "port 80 of this node cannot be opened"},
-		{Job: "other", Tasks: []api.ServiceTask{{Ready: true}}, Reason: "port 81 of this node cannot be opened"},
+		{Job: "web", Tasks: []api.ServiceTask{{Ready: true}}, Fault: "port 80 of this node cannot be opened"},
+		{Job: "other", Tasks: []api.ServiceTask{{Ready: true}}, Fault: "port 81 of this node cannot be opened"},
 	}
 	const want = "warning: web is running, but port 80 of this node cannot be opened\n"
 	for flag, warns := range map[string]bool{"--ingress": true, "-p": false} {

@@ -119,7 +119,6 @@ func TestUnknownIsNotRunning(t *testing.T) {
 	const away = "node n1 is away, not seen since this node started"
 	for _, c := range []struct{ unknown, reason, says string }{
 		{away, "still runs as far as is known: " + away, away},
-		{"", "still runs as far as is known: " + away, away}, // as nodes of earlier releases say it
 		{"Docker on n1 has not answered for 40 s", "", "Docker on n1 has not answered"},
 	} {
 		for _, line := range []string{"deploy", "run --name web nginx", "scale web=1", "update web --label a=b",

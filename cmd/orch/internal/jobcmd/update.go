@@ -245,7 +245,7 @@ func (u *updateCommand) replace(ctx context.Context, c console.Client, old, job 
 	if sameName {
 		job.Digest = old.Digest
 	}
-	digest, err := preview.NewestDigest(ctx, u.env.Report(), c, job)
+	digest, err := preview.NewestDigest(ctx, c, job)
 
 	// Without a digest, the image may be a local one, and each node resolves the tag.
 	if errors.Is(err, preview.ErrUnresolved) && job.Digest == "" {

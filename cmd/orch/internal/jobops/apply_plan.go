@@ -62,7 +62,7 @@ func (a *applier) plan(ctx context.Context, c console.Client, file jobspec.FileJ
 	// The newest image comes only with another change, so that an unchanged file restarts nothing.
 	if p.options.KeepDigest && p.Job.Pull == "always" && file.Job.Digest == "" && p.Job.CanPin() {
 		var err error
-		p.Job.Digest, err = preview.NewestDigest(ctx, p.report(), c, p.Job)
+		p.Job.Digest, err = preview.NewestDigest(ctx, c, p.Job)
 		if err != nil {
 			return nil, err
 		}

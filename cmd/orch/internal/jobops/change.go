@@ -48,6 +48,14 @@ const (
 // updates reports whether a change of this kind writes a specification from the user.
 func (v Verb) updates() bool { return v == VerbUpdate || v == verbApply }
 
+// statusBefore reads what a change of this kind needs to know of the job before its write.
+func (v Verb) statusBefore(ctx context.Context, c console.Client, name string) (progress.Status, error) {
+	if v == verbRemove || v == verbStop || v == verbScale {
+		return progress.BriefStatusOf(ctx, c, name)
+	}
+	return progress.StatusOf(ctx, c, name)
+}
+
 // checkedAs maps each kind of change to its name in the checklist.
 var checkedAs = map[Verb]jobview.Command{
 	VerbUpdate:   jobview.ByUpdate,
@@ -123,7 +131,7 @@ func (ch Changer) Apply(ctx context.Context, change Change, names []string) erro
 // begin makes the change to the named job, and does not wait for its tasks.
 func (ch Changer) begin(ctx context.Context, c console.Client, change Change, name string) (w pendingChange, err error) {
 	w.job = &progress.Job{Waiter: console.NewWaiter(ch.Session.Env, c, ch.Timeout.Limit), Name: name, Removal: change.Verb == verbRemove}
-	w.before, err = progress.StatusOf(ctx, c, name)
+	w.before, err = change.Verb.statusBefore(ctx, c, name)
 	if change.isUpToDate != nil && change.isUpToDate(name) {
 		w.Job, w.skipped = w.before.Job, true
 		w.job.Before = w.Job.Generation

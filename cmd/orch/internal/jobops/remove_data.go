@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
@@ -52,6 +53,10 @@ func (r *volumeRemoval) dryRun(ctx context.Context, c console.Client, withVolume
 	if err != nil {
 		return err
 	}
+	if err := deploy.CheckRemoval(removal.All, r.names); err != nil {
+		return fmt.Errorf("cannot remove %s: %w", strings.Join(r.names, ", "), err)
+	}
+
 	removal.Whole = removal.Whole && withVolumes
 	return preview.RemoveJobs(ctx, r.env.Report(), c, removal, withVolumes)
 }
@@ -83,7 +88,7 @@ func (r *volumeRemoval) removeJob(ctx context.Context, c console.Client, name st
 	if err := r.decide(ctx, c); err != nil {
 		return api.Written{}, err
 	}
-	w, err := c.Remove(ctx, name, o)
+	w, err := deploy.RemoveJob(ctx, c, name, r.names, o)
 	if err != nil {
 		return w, err
 	}

@@ -176,7 +176,7 @@ func (r *Run) submit(ctx context.Context, c console.Client, job api.Job) (w api.
 	}
 
 	if job.Pull == "always" && job.Digest == "" && job.Image == before.Job.Image {
-		job.Digest, err = preview.NewestDigest(ctx, r.report(), c, job)
+		job.Digest, err = preview.NewestDigest(ctx, c, job)
 		if err != nil {
 			return w, nil, err
 		}

@@ -204,7 +204,7 @@ func (r *Run) followData(ctx context.Context, like api.Job, job *api.Job) error 
 	}
 
 	// The home may be that of other data: of anonymous volumes, which a one-off command does not get, or of a mount that the Compose file
-	// has replaced since the deploy. Earlier releases list no storage.
+	// has replaced since the deploy.
 	isMounted := func(s api.Storage) bool {
 		return s.Kind != api.StorageAnonymous && slices.ContainsFunc(job.Storage(0), func(own api.Storage) bool { return own.Source == s.Source })
 	}

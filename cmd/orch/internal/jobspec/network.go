@@ -1,8 +1,6 @@
 package jobspec
 
 import (
-	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
@@ -47,12 +45,11 @@ func (f *Flags) setNamespaces(job *api.Job) error {
 	if owner, ok := strings.CutPrefix(network, "container:"); ok { // as Docker writes it
 		job.NetworkMode, network = "job:"+owner, ""
 	}
-	if names := strings.Split(network, ","); network != "host" && network != "none" && !slices.ContainsFunc(names, notNetwork) {
-		if network == "bridge" || network == "default" { // as Docker calls the usual one
-			names = nil
+	if network != "" && network != "host" && network != "none" {
+		if job.ChooseNetworks(strings.Split(network, ",")) != nil {
+			return exit.Usagef("invalid --network %.80q: expected names such as shop_default,proxy, or one of host, none and container:JOB",
+				network)
 		}
-		job.SetNetworks(names)
-		job.SetInternalNetworks(job.InternalNetworks()) // drops the marks of the networks that it has left
 		network = ""
 	}
 	for _, space := range []struct{ name, value string }{{"network", network}, {"pid", pid}, {"ipc", ipc}} {
@@ -68,7 +65,3 @@ func (f *Flags) setNamespaces(job *api.Job) error {
 	}
 	return nil
 }
-
-var networkName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
-
-func notNetwork(name string) bool { return !networkName.MatchString(name) }

@@ -42,10 +42,12 @@ var options = []option{
 	parsedFlag("reserve-memory", "", "memory to reserve\nuse this to reserve a `SIZE` below the -m limit",
 		amount("reserve-memory", api.ParseBytes, func(j *api.Job, v api.Bytes) { j.Resources.Memory = v })),
 
-	// Variables and labels.
+	// Variables and labels. The project comes before --network, whose name default depends on it.
 	parsedFlag("env-file", none, "read variables from `FILE`\none K=V per line", (*Flags).setEnvFiles),
 	parsedFlag("env,e", none, "set an environment variable\n`K=V`, or K alone to use its local value", (*Flags).setEnv),
 	parsedFlag("label,l", none, "label the job with `K=V`", (*Flags).setLabels),
+	parsedFlag("project", "", "`PROJECT` of the job\nits jobs reach each other by short name, such as db for shop-db (default: default)",
+		(*Flags).setProject),
 
 	// When tasks start and stop.
 	parsedFlag("restart", "always",
@@ -100,7 +102,7 @@ var options = []option{
 		withCopies("max-pause", func(j *api.Job, v api.Duration) { j.MaxPause = v })),
 	together((*Flags).setNamespaces,
 		member("network", "",
-			"networks to join, or host, none or container:JOB\njoin `NAME,...` to reach services of other projects by short name; host requires orch start --allow host-namespaces; container:JOB shares the network and node of that job's task with the same index"),
+			"networks to join, or host, none or container:JOB\njoin `NAME,...`, such as shop_default, to reach services of other projects; host requires orch start --allow host-namespaces; container:JOB shares the network and node of that job's task with the same index"),
 		member("pid", "", "share the `host` PID namespace\nrequires orch start --allow host-namespaces"),
 		member("ipc", "", "share the `host` IPC namespace\nrequires orch start --allow host-namespaces"),
 	),
@@ -211,8 +213,6 @@ var options = []option{
 		func(j *api.Job, v []string) { j.Aliases = filled(v) }),
 	parsedFlag("expose", none, "expose a UDP port to services\n`PORT/udp`, such as 8125/udp; TCP ports are always exposed",
 		(*Flags).setExposed),
-	parsedFlag("project", "", "`PROJECT` of the job\nits jobs reach each other by short name, such as db for shop-db (default: default)",
-		(*Flags).setProject),
 	parsedFlag("secret", none,
 		"mount a secret as a file\n`NAME[:PATH]` (default path /run/secrets/NAME), or source=NAME,target=PATH,uid=N,gid=N,mode=0400",
 		(*Flags).setSecrets),

@@ -50,7 +50,7 @@ func TestTableShowsTheOffersForTheTask(t *testing.T) {
 		t.Errorf("the caller's record was changed: %s is first now", s.Bids[0].NodeName)
 	}
 
-	s.Bids[0].LaterTerms = nil // as from a node of 0.5.0
+	s.Bids[0].LaterTerms = nil // a bid without terms must not break the table
 	wantRows(t, s, 1, "n2 won 0.800 0.80", "n1 2nd 0.700 - after winning 1 other task", "n3 3rd 0.600 0.60")
 }
 

@@ -44,11 +44,7 @@ func showRequests(ctx context.Context, report output.Reporter, c console.Client,
 	}
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	var stats api.Stats
-	reader, err := console.As[api.StatsReader](c)
-	if err == nil {
-		stats, err = reader.Stats(ctx, f)
-	}
+	stats, err := c.Stats(ctx, f)
 	if err != nil {
 		report.Warnf("cannot count the requests: %s", err.Error())
 	}

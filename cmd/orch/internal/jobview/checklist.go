@@ -51,7 +51,6 @@ var checklist = []struct {
 }{
 	{Specified, byAny, Write.dayFields},
 
-	{Accepted, ByRun | ByUpdate, Write.lostGuards},
 	{Accepted, ByScale | ByUpdate | ByRollback, Write.autoscaling},
 	{Accepted, ByRun | ByUpdate | ByDeploy, Write.unreachableTarget},
 	{Accepted, byAny &^ ByRemove, Write.twoWriters},
@@ -70,8 +69,6 @@ var checklist = []struct {
 	{Succeeded, ByRun | ByDeploy, Write.unusedPorts},
 	{Succeeded, ByDeploy, Write.anonymousVolumesOfDeploy},
 
-	{Failed, ByDeploy, Write.lostGuards}, // its plan has predicted those of a successful deploy
-	{Ended, ByRemove | ByRollback | ByProjectRollback, Write.lostGuards},
 	{Ended, ByRemove | ByStop | ByScale | ByUpdate | ByRollback | ByDeploy | ByProjectRollback, Write.lostLogins},
 }
 
@@ -178,10 +175,6 @@ func (w Write) closedPorts(ctx context.Context, c console.Client) {
 
 func (w Write) openDomains(ctx context.Context, c console.Client) {
 	warnOfOpenDomains(ctx, w.Report, c, w.Jobs...)
-}
-
-func (w Write) lostGuards(ctx context.Context, c console.Client) {
-	warnOfLostGuards(ctx, w.Report, c, w.Before...)
 }
 
 func (w Write) lostLogins(ctx context.Context, c console.Client) {

@@ -19,7 +19,7 @@ func WatchEgress(ctx context.Context, report output.Reporter, c console.Client) 
 	read := func() api.NetworkList {
 		ctx, cancel := context.WithTimeout(ctx, egressTimeout)
 		defer cancel()
-		list, _ := console.AskNetworks(ctx, c, api.NetworkServer.Networks) // an error must not fail the write
+		list, _ := c.Networks(ctx) // an error must not fail the write
 		return list
 	}
 	before := read()

@@ -14,13 +14,12 @@ import (
 // prints nothing.
 func warnOfOpenDomains(ctx context.Context, report output.Reporter, c console.Client, jobs ...api.Job) {
 	names := domainNames(jobs)
-	server, err := console.As[api.DomainServer](c)
-	if err != nil || len(names) == 0 {
+	if len(names) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
-	all, _ := server.Domains(ctx) // the write has succeeded, and orch domain ls has the warnings too
+	all, _ := c.Domains(ctx) // the write has succeeded, and orch domain ls has the warnings too
 	for _, d := range all {
 		if !slices.Contains(names, d.Name) {
 			continue
@@ -28,21 +27,6 @@ func warnOfOpenDomains(ctx context.Context, report output.Reporter, c console.Cl
 		for _, warning := range d.Warnings {
 			report.Warnf("%s", warning)
 		}
-	}
-}
-
-// warnOfLostGuards warns of each path that is now served without a guard that it had. Before has the changed jobs as they were. It reads
-// all jobs, since a domain can move to another job, or inherit the guards of one. If that fails, it prints nothing.
-func warnOfLostGuards(ctx context.Context, report output.Reporter, c console.Client, before ...api.Job) {
-	if len(domainNames(before)) == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
-	defer cancel()
-	now, _ := c.Jobs(ctx) // an error must not fail a write that has succeeded
-
-	for _, lost := range domains.LostGuards(slices.Concat(now, before), now) {
-		report.Warnf("%s", lost)
 	}
 }
 

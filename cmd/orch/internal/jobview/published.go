@@ -35,15 +35,26 @@ func (w Write) publishedPorts(ctx context.Context, c console.Client) {
 			continue
 		}
 		ports := slices.DeleteFunc(slices.Clone(job.Ports), func(p api.Port) bool { return p.Protocol != "tcp" || p.Published == 0 })
+		ports = slices.CompactFunc(ports, func(a, b api.Port) bool { // one line for IPv4 and IPv6
+			return a.Published == b.Published && a.OnAllAddresses() && b.OnAllAddresses()
+		})
 		for _, port := range ports[:min(len(ports), fewPorts)] {
 			i := slices.IndexFunc(nodes, func(node api.Node) bool { return servesPort(node, services[at], port) })
 			if i < 0 {
 				continue
 			}
 			host, _, _ := net.SplitHostPort(nodes[i].Address)
-			host = cmp.Or(port.HostIP, host)
+			isDefault := port.HostIP == "" && nodes[i].PublishOn != ""
+			port.HostIP = cmp.Or(port.HostIP, nodes[i].PublishOn)
+			if !port.OnAllAddresses() {
+				host = cmp.Or(port.HostIP, host)
+			}
+
 			where := "node " + nodes[i].Name
-			if net.ParseIP(host).IsLoopback() {
+			switch {
+			case isDefault && len(nodes) > 1: // the port may be open to everyone on another node
+				where = "the default address of " + where + "; other nodes have their own"
+			case net.ParseIP(host).IsLoopback():
 				where = "reachable only from " + where + " itself"
 			}
 			address := net.JoinHostPort(host, strconv.Itoa(port.Published))

@@ -80,6 +80,10 @@ With --weights or --repeat, each run shuffles the rows, and the table shows medi
 				return err
 			}
 
+			if err := trace.CheckSize(on, these); err != nil {
+				return exit.Usagef("%s: %v", tasks, err)
+			}
+
 			began := time.Now()
 			s := simulation{Result: trace.Place(on, these, trace.Orch, cfg)}
 			s.Speed = float64(int(float64(s.Decisions) / time.Since(began).Seconds()))

@@ -132,7 +132,7 @@ func (n *NamedAPI) askAPI(ctx context.Context, address string) (*Cluster, error)
 	if err != nil {
 		return nil, err
 	}
-	defer console.CloseClient(client)
+	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	nodes, err := client.Nodes(ctx)

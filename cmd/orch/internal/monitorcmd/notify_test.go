@@ -16,7 +16,6 @@ import (
 // addsReceivers is a client that notes which receivers it is asked to add.
 type addsReceivers struct {
 	console.Client
-	api.Notifier
 	added *[]api.ReceiverRequest
 }
 

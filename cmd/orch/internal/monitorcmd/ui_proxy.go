@@ -15,23 +15,36 @@ import (
 	"sync"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
+// An apiDialer opens connections to the API of a node.
+type apiDialer interface {
+	Dial(ctx context.Context) (net.Conn, error)
+}
+
 // proxy serves the API of node on a loopback port for the browser, until ctx ends. Every user of this machine can connect to the
-// port, so the URL has a random path that only this user is told. The URL ends with fragment.
-func (u *uiCommand) proxy(ctx context.Context, node console.APIDialer, fragment string) error {
+// port, so only [rest.LocalUsers] get the rights of this command. The URL has a random path, and ends with fragment.
+func (u *uiCommand) proxy(ctx context.Context, node apiDialer, fragment string) error {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return fmt.Errorf("cannot open the dashboard: %w", err)
 	}
 	secret := "/" + rand.Text()
 	handler := http.StripPrefix(secret, toNode(node, u.roleToken, u.env.Report()))
-	s := &http.Server{Handler: onlyOwnPage(handler), ReadHeaderTimeout: 10 * time.Second}
+	users := rest.LocalUsers{DockerHost: u.env.Getenv("DOCKER_HOST"), SudoUID: u.env.Getenv("SUDO_UID")}
+	s := &http.Server{Handler: onlyOwnPage(handler), ReadHeaderTimeout: 10 * time.Second, ConnContext: users.Identify}
 	defer context.AfterFunc(ctx, func() { _ = s.Close() })() // it only ends connections
+
+	page := "http://" + l.Addr().String() + secret + "/"
 	u.env.Report().Notef("Serving the dashboard. Press Ctrl-C to stop.")
-	u.open("http://" + l.Addr().String() + secret + "/" + fragment)
+	u.open(page+fragment, page+fragment)
+	if u.signIn != "" {
+		u.env.Report().Notef("If the page asks you to sign in, open: %s", page+u.signIn)
+	}
+
 	if err := s.Serve(l); ctx.Err() == nil {
 		return fmt.Errorf("failed to serve the dashboard: %w", err)
 	}
@@ -51,9 +64,9 @@ func onlyOwnPage(next http.Handler) http.Handler {
 	}))
 }
 
-// toNode returns a reverse proxy to the API of node. A token replaces whatever the browser sends, because the node may treat a request
-// without a valid token as an admin's.
-func toNode(node console.APIDialer, token string, report output.Reporter) http.Handler {
+// toNode returns a reverse proxy to the API of node. The node may treat a request without a valid token as an admin's. So a token
+// replaces whatever this user's browser sends, and the browser of another user has to sign in.
+func toNode(node apiDialer, token string, report output.Reporter) http.Handler {
 	// The page retries every second, so each cause is reported only once until the node responds again.
 	var reported sync.Map
 	warn := func(err error) {
@@ -68,7 +81,9 @@ func toNode(node console.APIDialer, token string, report output.Reporter) http.H
 
 	return &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
-			if token != "" {
+			if !rest.IsFromLocalUser(r.In) {
+				rest.RequireSession(r.Out)
+			} else if token != "" {
 				r.Out.Header.Set("Authorization", "Bearer "+token)
 			}
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", "localhost"
@@ -99,9 +114,9 @@ func toNode(node console.APIDialer, token string, report output.Reporter) http.H
 }
 
 // A failoverDialer connects to another of a client's nodes if the current one is unreachable.
-type failoverDialer struct{ client dashboardClient }
+type failoverDialer struct{ client console.Client }
 
-// Dial implements [console.APIDialer].
+// Dial implements [apiDialer].
 func (d failoverDialer) Dial(ctx context.Context) (net.Conn, error) {
 	// Any request makes the client try its addresses in turn, and keep the one that responds.
 	probe, cancel := context.WithTimeout(ctx, console.RequestTimeout)

@@ -25,7 +25,7 @@ func TestUI(t *testing.T) {
 		out, err        string // expressions
 		code            int
 	}{
-		{name: "on loopback", line: "--api " + open + " ui", out: `^http://` + open + `/\n$`, err: `^$`},
+		{name: "on loopback", line: "--api " + open + " ui", out: `^http://` + open + `/#orch-code-\w{26}\n$`, err: `^$`},
 		{name: "with a token", line: "--api " + closed + " ui", out: `^http://` + closed + `/#orch-code-\w{26}\n$`, err: `^$`},
 		{name: "behind a proxy", line: "--api " + open + " ui --url https://orch.example/x/",
 			out: `^https://orch\.example/x/#orch-code-\w{26}\n$`, err: `^$`},
@@ -39,16 +39,6 @@ func TestUI(t *testing.T) {
 				t.Errorf("got %s\nwant %d, %s and %s", got.Text(), c.code, c.out, c.err)
 			}
 		})
-	}
-}
-
-// A token with a role limits the browser too, although loopback needs none.
-func TestUIWithARole(t *testing.T) {
-	open := clitest.OverTheWire(t, clitest.ExampleCluster(), "")
-	got := clitest.Call(nil, clitest.Setup{Env: map[string]string{"ORCH_TOKEN": api.TokenPrefix + "READ"}, Args: []string{"--api",
-		open, "ui"}})
-	if !strings.HasPrefix(got.Out, "http://"+open+"/#orch-code-") {
-		t.Errorf("got %s\nwant an address with a code", got.Text())
 	}
 }
 

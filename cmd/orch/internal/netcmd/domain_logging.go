@@ -39,13 +39,13 @@ WebSockets or server-sent events.`,
 			}
 		}
 		return cli.WithTimeout(env, cmd, func(ctx context.Context, c console.Client) error {
-			logger, s, err := console.RequestLog(ctx, c)
+			s, err := c.RequestLogSettings(ctx)
 			if err != nil {
 				return fmt.Errorf("cannot read the settings: %w", err)
 			}
 			if len(args) > 0 {
 				s.Mode = api.RequestLogMode(args[0])
-				s, err = logger.SetRequestLogSettings(ctx, s)
+				s, err = c.SetRequestLogSettings(ctx, s)
 				if err != nil {
 					return fmt.Errorf("cannot change the settings: %w", err)
 				}

@@ -16,6 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
 // isolationTimeout is the limit of a request for which each node tries its packet filter.
@@ -27,9 +28,9 @@ func NewNetworkCommand(env *console.Env) *cobra.Command {
 		Use:        "network",
 		SuggestFor: []string{"networks", "isolate"},
 		Short:      "List networks and manage network isolation",
-		Long: `A job joins the networks in its Compose file or in orch run --network. Networks do not need to
-be created. In an isolated cluster, a container can reach only services on a shared network. In
-an open cluster, it can reach every service.
+		Long: `A job joins the networks in its Compose file, its job file or orch run --network. They need not
+be created. In an isolated cluster, which is the default, a container can reach only services on a
+shared network. In an open cluster, it can reach every service.
 
 A sidecar uses the networks of the task that it joins. Jobs from orch run --like and pre_start
 steps use their service's networks. A job with canaries uses the networks of both versions. An
@@ -54,7 +55,7 @@ In an isolated cluster:
 
 func newNetworkListCommand(env *console.Env) *cobra.Command {
 	var l cli.ListFlags
-	var isolated bool
+	var mode string
 	name := func(n api.Network) string { return n.Name }
 	printer := output.Printer[api.Network]{
 		Name: name,
@@ -65,11 +66,14 @@ func newNetworkListCommand(env *console.Env) *cobra.Command {
 		},
 	}
 	read := func(ctx context.Context, c console.Client) (list output.List[api.Network], _ error) {
-		all, err := console.AskNetworks(ctx, c, api.NetworkServer.Networks)
+		all, err := c.Networks(ctx)
 		if err != nil {
 			return list, err
 		}
-		isolated = all.Isolated
+		mode = isolationText(all.Isolated)
+		if all.Limited {
+			mode = reason.ClusterLimited + "; " + reason.TryIsolateOrOpen
+		}
 		list, err = output.All(all.Networks)
 		if err != nil {
 			return list, err
@@ -87,7 +91,7 @@ func newNetworkListCommand(env *console.Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := cli.ShowList(env, cmd, &l, printer, "list networks", read)
 			if err == nil && (l.Format == "table" || l.Format == "wide") {
-				env.Report().Notef("%s", isolationText(isolated))
+				env.Report().Notef("%s", mode)
 			}
 			return err
 		},
@@ -112,8 +116,7 @@ whose networks are all internal. Tasks are not restarted, but connections that a
 allowed are closed.
 
 The command first lists the connections that would be blocked, based on traffic seen since the
-agents started, and asks for confirmation. It fails if a node is down, runs an older version of
-orch, or cannot filter packets.`,
+agents started, and asks for confirmation. It fails if a node is down or cannot filter packets.`,
 		Example: "  orch network isolate --dry-run\n  orch network isolate --yes",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -140,7 +143,7 @@ orch, or cannot filter packets.`,
 func reportIsolation(ctx context.Context, env *console.Env, c console.Client) (isolated bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, isolationTimeout)
 	defer cancel()
-	report, err := console.AskNetworks(ctx, c, api.NetworkServer.IsolationReport)
+	report, err := c.IsolationReport(ctx)
 	if err != nil {
 		return false, fmt.Errorf("cannot determine which connections would be blocked: %w", err)
 	}
@@ -170,6 +173,7 @@ func reportLines(r api.IsolationReport, now time.Time) (lines []string) {
 	for _, job := range r.Internal {
 		lines = append(lines, internal+job)
 	}
+	// A job that 0.4.0 has stored does not record which of its networks are internal.
 	lines = append(lines, "jobs deployed with a node or client of orch 0.4.0 must be deployed again for internal networks to take effect")
 	return append(lines,
 		"traffic observed for "+output.Span(time.Duration(r.Watched))+"; direct connections to container IP addresses are not included")
@@ -187,7 +191,7 @@ func newOpenCommand(env *console.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "open",
 		Short:   "Let every container reach every service",
-		Long:    "Undo orch network isolate. Tasks are not restarted. Nodes that are down apply the change on return.",
+		Long:    "Turn off network isolation. Tasks are not restarted. Nodes that are down apply the change on return.",
 		Example: "  orch network open",
 		Args:    cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -199,9 +203,7 @@ func newOpenCommand(env *console.Env) *cobra.Command {
 func setIsolation(ctx context.Context, env *console.Env, c console.Client, isolated bool) error {
 	ctx, cancel := context.WithTimeout(ctx, isolationTimeout)
 	defer cancel()
-	_, err := console.AskNetworks(ctx, c, func(s api.NetworkServer, ctx context.Context) (api.Isolation, error) {
-		return s.SetIsolation(ctx, api.Isolation{Isolated: &isolated})
-	})
+	_, err := c.SetIsolation(ctx, api.Isolation{Isolated: &isolated})
 	if err != nil {
 		return fmt.Errorf("cannot set the isolation: %w", err)
 	}

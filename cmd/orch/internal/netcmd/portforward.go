@@ -24,12 +24,6 @@ import (
 // acceptPause is how long orch port-forward waits after it could not accept a connection, as when it has too many files open.
 const acceptPause = time.Second
 
-// A portForwarder is the part of [rest.Client] that orch port-forward needs.
-type portForwarder interface {
-	CheckForward(ctx context.Context, name string, port uint16) error
-	ForwardPort(ctx context.Context, name string, port uint16, conn *net.TCPConn) error
-}
-
 type portForwardCommand struct {
 	env       *console.Env
 	addresses []string
@@ -100,10 +94,6 @@ func (p *portForwardCommand) run(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	return cli.WithClient(p.env, cmd, func(ctx context.Context, c console.Client) error {
-		forwarder, err := console.As[portForwarder](c)
-		if err != nil {
-			return err
-		}
 		name, err := p.check(cmd, c, args[0], pairs[0].remote)
 		if err != nil {
 			return fmt.Errorf("cannot forward to %.80s: %w", args[0], err)
@@ -120,7 +110,7 @@ func (p *portForwardCommand) run(cmd *cobra.Command, args []string) error {
 				p.env.Report().Warnf("anyone who can connect to %s can reach %s without a token", port.Addr(), name)
 				p.printing.Unlock()
 			}
-			serving.Go(func() { p.serve(ctx, forwarder, name, port) })
+			serving.Go(func() { p.serve(ctx, c, name, port) })
 		}
 		serving.Wait()
 		return nil // Ctrl-C is the usual end
@@ -132,10 +122,6 @@ func (p *portForwardCommand) run(cmd *cobra.Command, args []string) error {
 func (p *portForwardCommand) check(cmd *cobra.Command, c console.Client, name string, port uint16) (string, error) {
 	ctx, cancel := context.WithTimeout(cmd.Context(), console.RequestTimeout)
 	defer cancel()
-	forwarder, err := console.As[portForwarder](c)
-	if err != nil {
-		return "", err
-	}
 	if name != "" && !console.IsTask(name) {
 		if _, err := c.Job(ctx, name); api.CodeOf(err) == api.JobNotFound {
 			s, err := c.NamedService(ctx, name)
@@ -147,15 +133,15 @@ func (p *portForwardCommand) check(cmd *cobra.Command, c console.Client, name st
 			}
 		}
 	}
-	name, err = cli.TaskOrJob(p.env, cmd, name)
+	name, err := cli.TaskOrJob(p.env, cmd, name)
 	if err != nil {
 		return "", err
 	}
-	return name, forwarder.CheckForward(ctx, name, port)
+	return name, c.CheckForward(ctx, name, port)
 }
 
 // serve forwards the connections that come to a port until ctx ends, and closes the port. A connection that fails does not end it.
-func (p *portForwardCommand) serve(ctx context.Context, c portForwarder, name string, port forwardedPort) {
+func (p *portForwardCommand) serve(ctx context.Context, c console.Client, name string, port forwardedPort) {
 	context.AfterFunc(ctx, func() { _ = port.Close() })
 	var connections sync.WaitGroup
 	defer connections.Wait()

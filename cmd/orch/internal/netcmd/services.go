@@ -27,11 +27,11 @@ func NewServicesCommand(env *console.Env) *cobra.Command {
 		Long: `List services with their ports and ready tasks.
 
 Every service has a short name within its project. For example, the job shop-db is named db in
-the project shop. Containers in that project connect to db:5432, and other containers to
-db.shop:5432 or shop-db:5432. Each connection goes to a ready task on any node.
+the project shop. Containers in that project connect to db:5432. The full names are db.shop and
+shop-db. Each connection goes to a ready task on any node.
 
-In an isolated cluster, the client must share a network with the service. The REASON column
-lists clients that were refused.`,
+Unless the cluster is open, the client must share a network with the service, whichever name
+it uses. The REASON column lists clients that were refused.`,
 		Example: `  orch services
   orch services db.shop
   orch services -f project=shop -o json`,

@@ -33,6 +33,10 @@ func newNodeRemoveCommand(env *console.Env) *cobra.Command {
 		Long: `Remove unreachable nodes from the cluster. Until a node is removed, the other nodes keep trying to
 contact it, and a small cluster warns that changes are stored on too few nodes.
 
+A removed node is banned: if it comes back, it stops its tasks, keeps its data, and stays out
+until you run orch join on it. A ban needs a majority of the nodes, and the command warns if there
+is none. A ban does not stop a thief, who has the cluster secret; use orch token rotate for that.
+
 Specify nodes by name, short ID or unique ID prefix. If a host was reinstalled under the same
 name, the name refers to the unreachable node.
 
@@ -78,17 +82,17 @@ func mayMean(name string, node api.Node) bool {
 	return name == node.Name || strings.HasPrefix(node.ShortID, name) || strings.HasPrefix(string(node.ID), name)
 }
 
-// warn prints the risks of removing the node, once for each volume.
+// warn prints the risks to data of removing the node, once for each volume.
 func (r *nodeRemoval) warn(node api.Node) {
 	for _, warning := range node.Warnings {
-		if !slices.Contains(r.atRisk, warning.Subject) {
+		if warning.Code != api.WarnNotBanned && !slices.Contains(r.atRisk, warning.Subject) {
 			r.atRisk = append(r.atRisk, warning.Subject)
 			r.env.Report().Warnf("%s; %s", warning.Detail, warning.Hint)
 		}
 	}
 }
 
-// remove removes the named node, unless this is a dry run, and reports what that means for volumes.
+// remove removes the named node, unless this is a dry run, and reports what that means for volumes, and if it is not banned.
 func (r *nodeRemoval) remove(ctx context.Context, c console.Client, name string) (api.Node, error) {
 	remove := c.RemoveNode
 	if r.dryRun {
@@ -101,11 +105,29 @@ func (r *nodeRemoval) remove(ctx context.Context, c console.Client, name string)
 	}
 
 	r.warn(node)
+	r.warnIfNotBanned(ctx, c, node)
 	if listErr != nil {
 		r.env.Report().Warnf("cannot list the volumes that were on %s: %v", node.Name, listErr)
 	}
 	preview.RemovedNode(r.env.Report(), volumes, node.ID)
 	return node, nil
+}
+
+// warnIfNotBanned prints a warning if the removal does not keep the node out.
+func (r *nodeRemoval) warnIfNotBanned(ctx context.Context, c console.Client, node api.Node) {
+	for _, warning := range node.Warnings {
+		if warning.Code == api.WarnNotBanned {
+			r.env.Report().Warnf("%s; %s", warning.Detail, warning.Hint)
+			return
+		}
+	}
+
+	// During a rolling upgrade, the connected node may run 0.9.0, which neither bans nor warns.
+	const protocolWithoutBans = 3
+	if version, err := c.Version(ctx); err == nil && version.Wire[1] == protocolWithoutBans {
+		r.env.Report().Warnf("the removal does not ban node %s, because the connected node runs an older version of orch; "+
+			"to lock it out, run: orch token rotate", node.Name)
+	}
 }
 
 // findDead returns the named node, or an error if it is alive.

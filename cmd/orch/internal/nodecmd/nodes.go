@@ -30,6 +30,7 @@ func NewNodesCommand(env *console.Env) *cobra.Command {
   orch nodes -o csv`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			env.AcceptOldServers()
 			return cli.ShowList(env, cmd, &l, nodePrinter(env, l.NoTrunc), "list nodes",
 				func(ctx context.Context, c console.Client) (output.List[api.Node], error) {
 					list, err := console.ReadList(ctx, c, "/v1/nodes", func(node api.Node) bool { return keepNode(node, l.Filters) })
@@ -167,10 +168,10 @@ func nodeStatus(node api.Node) string {
 
 // statusNote returns what matters most beside a node's status, such as an alarm or the tasks left to drain, or "".
 func statusNote(node api.Node) string {
-	has := func(code string) bool {
-		return slices.ContainsFunc(node.Alarms, func(a api.Alarm) bool { return a.Code == code })
-	}
+	has := node.HasAlarm
 	switch {
+	case has(api.AlarmRemoved):
+		return "removed"
 	case node.Silent:
 		return "silent"
 	case has(api.AlarmClone):

@@ -40,6 +40,4 @@ func TestRebalance(t *testing.T) {
 		Want(t, exit.Failed, "web.4: not moved to n3: code 3")
 	clitest.Orch(&clitest.Fake{TaskMoves: f.TaskMoves[:1], Err: errors.New("the connection broke")}, "rebalance").
 		Want(t, exit.Error, "Moves in progress will finish", "the connection broke")
-	clitest.Orch(&clitest.Fake{Err: api.Errorf(api.NotFound, "no such path"), OwnView: api.View{Name: "n1"}, Seen: true}, "rebalance").
-		Want(t, exit.Error, "upgrade orch on n1")
 }

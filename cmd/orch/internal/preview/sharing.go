@@ -8,8 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/warnings"
 )
 
-// WarnOfSharedData warns if a change makes the tasks of a job write to the same data. It does not query the node, because
-// an older node has no such warning, and starts a second database server.
+// WarnOfSharedData warns if a change makes the tasks of a job write to the same data. It needs no request, so the warning
+// also appears for a change that has no dry run.
 func WarnOfSharedData(report output.Reporter, old, next api.Job) {
 	Warn(report, warnings.OfReplicas(old, next))
 }

@@ -1,6 +1,8 @@
 package progress_test
 
 import (
+	"context"
+	"slices"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
@@ -50,6 +52,9 @@ func TestHealthy(t *testing.T) {
 }
 
 func TestOutcome(t *testing.T) {
+	awaitsNetwork := because(task(0, api.Pending, ""), api.AwaitsNetwork+"vpn.0")
+	awaitsNetwork.ReasonCode = api.ReasonAwaitsNetwork
+
 	ended := api.Job{Replicas: 1, Status: &api.Status{State: api.JobStopped}}
 	again := task(0, api.Pending, "")
 	again.Failures = 1
@@ -77,7 +82,7 @@ func TestOutcome(t *testing.T) {
 		"pending, refused": {job: api.Job{Replicas: 1}, slots: []api.Task{because(task(0, api.Pending, ""), "no room")},
 			want: progress.Blocked},
 		"pending for a network": {job: api.Job{Replicas: 1},
-			slots: []api.Task{because(task(0, api.Pending, ""), api.AwaitsNetwork+"vpn.0")}, want: progress.Changing},
+			slots: []api.Task{awaitsNetwork}, want: progress.Changing},
 		"one runs, one refused": {job: api.Job{Replicas: 2},
 			slots: []api.Task{task(0, api.Running, "n1"), because(task(1, api.Pending, ""), "no room")}, want: progress.Blocked},
 		"one pulls, one refused": {job: api.Job{Replicas: 2},
@@ -118,6 +123,30 @@ func TestOutcome(t *testing.T) {
 	} {
 		if got := (progress.Status{Job: c.job, Tasks: c.slots, Leaving: c.extra, Old: c.old}).Outcome(); got != c.want {
 			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+// sizedJob is a service with one job, of which one task is lost and the others wait.
+type sizedJob struct {
+	api.Service
+	tasks int
+}
+
+func (s sizedJob) Job(context.Context, string) (api.Job, error) {
+	return api.Job{Status: &api.Status{Wanted: s.tasks}}, nil
+}
+
+func (s sizedJob) Tasks(_ context.Context, f api.TaskFilter) ([]api.Task, error) {
+	all := append(slices.Repeat([]api.Task{{State: api.Pending}}, s.tasks-1), api.Task{State: api.Lost})
+	return slices.DeleteFunc(all, func(t api.Task) bool { return f.State != "" && t.State != f.State }), nil
+}
+
+func TestBriefStatusOmitsTheWaitingTasksOfALargeJob(t *testing.T) {
+	for tasks, want := range map[int]int{3: 3, 10_000: 1} {
+		s, err := progress.BriefStatusOf(t.Context(), sizedJob{tasks: tasks}, "web")
+		if err != nil || len(s.Tasks) != want {
+			t.Errorf("%d tasks: got %d, %v; want %d", tasks, len(s.Tasks), err, want)
 		}
 	}
 }

@@ -62,8 +62,6 @@ func TestVolumeVerifyFails(t *testing.T) {
 			exit.Error, "before all copies were verified"},
 		"there are no copies": {&clitest.Fake{Err: api.Errorf(api.VolumeNotFound, "volume pgdata has no snapshots because it has no copies")},
 			exit.NotFound, "has no copies"},
-		"an earlier release": {&clitest.Fake{Err: api.Errorf(api.NotFound, "no such path"), OwnView: api.View{Name: "n1"}, Seen: true},
-			exit.Error, "upgrade orch on n1"},
 	} {
 		t.Run(name, func(t *testing.T) { clitest.Orch(tt.f, "volume", "verify", "pgdata").Want(t, tt.code, tt.says) })
 	}

@@ -29,17 +29,13 @@ type Primary struct {
 	Updates int                   // how often it has sent to its copies
 }
 
-// NewPrimary returns a node whose task runs, and wants so many copies. Change is applied to the job, and reads is the format that
-// the node n4 reads.
-func NewPrimary(t *testing.T, copies int, reads string, change func(*api.Job)) *Primary {
+// NewPrimary returns a node whose task runs, and wants so many copies. Change is applied to the job.
+func NewPrimary(t *testing.T, copies int, change func(*api.Job)) *Primary {
 	t.Helper()
 	c := &Primary{Node: Node{T: t, Now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}, Failed: map[string]string{}}
 	for _, name := range []string{"n1", "n2", "n3", "n4"} {
 		tags := map[string]string{"n": name, "s": world.StateReady, "d": "fake",
-			"v": "0.1.0", "c": "8000/8192", "f": "8000/8192", "synced": "yes", "r": "3"}
-		if name == "n4" {
-			tags["r"] = reads
-		}
+			"v": "0.1.0", "c": "8000/8192", "f": "8000/8192", "synced": "yes", "r": "6"}
 		c.Others = append(c.Others, members.Member{ID: string(ID(name)), Boot: "b1", Status: members.Alive, Tags: tags})
 	}
 	c.Core, c.Replica, _ = NewCoreOf(t, ID("n1"), c.Now, &c.Others)

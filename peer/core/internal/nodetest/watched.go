@@ -43,7 +43,7 @@ type Watched struct {
 
 // NewWatched returns node n1, whose job db wants so many copies.
 func NewWatched(t *testing.T, copies int) *Watched {
-	c := &Watched{Primary: NewPrimary(t, copies, "3", nil), awards: 100}
+	c := &Watched{Primary: NewPrimary(t, copies, nil), awards: 100}
 	c.Write(change.Stop("web", api.WriteOptions{})) // each core of the tests has it
 	return c
 }

@@ -180,8 +180,9 @@ func (g gate) mountVerdicts() Verdicts {
 		state, why := g.replicaVerdict(name)
 		verdicts = append(verdicts, Verdict{Source: name, State: state, Why: why})
 	}
+	binding := spec.BindingVolumes(g.slot.Slot)
 	for _, name := range g.volumes() {
-		state, why := g.volumeVerdict(name)
+		state, why := g.volumeVerdict(name, slices.Contains(binding, name))
 		verdicts = append(verdicts, Verdict{Source: name, State: state, Why: why})
 	}
 
@@ -208,7 +209,7 @@ func (g gate) replicaVerdict(name string) (DataState, *reason.Reason) {
 
 // volumeVerdict checks whether the task can safely use the named volume on the node. The reason is nil if the task may
 // start.
-func (g gate) volumeVerdict(name string) (DataState, *reason.Reason) {
+func (g gate) volumeVerdict(name string, isBinding bool) (DataState, *reason.Reason) {
 	// Problems that the node found on its engine come first.
 	if writer := g.findings.Writers[name]; writer != "" {
 		return DataForeign, reason.New(reason.FoundInUse, writer, name, g.facts.NameOf(g.node))
@@ -226,7 +227,7 @@ func (g gate) volumeVerdict(name string) (DataState, *reason.Reason) {
 		return DataInUse, reason.New(reason.MayWrite, g.facts.NameOf(previousWriter.Node))
 	}
 
-	if slices.Contains(g.job.Spec.BindingVolumes(g.slot.Slot), name) {
+	if isBinding {
 		return g.bindingVolumeVerdict(name)
 	}
 	return DataNewest, nil // a network volume, which any node can mount

@@ -49,7 +49,7 @@ func TestGate(t *testing.T) {
 
 // A service whose directory has moved is deployed again without x-orch-copies, on the machine where it began.
 func TestEmptiedDirectoryIsNotMounted(t *testing.T) {
-	c := nodetest.NewPrimary(t, 0, "3", nil)
+	c := nodetest.NewPrimary(t, 0, nil)
 	r, _ := c.Replica.Get("v/data/engineofn1")
 	r.Stamp.Minor, r.Stamp.Writer = 99, "other"
 	r.Value = []byte(`{"node":"` + string(nodetest.ID("n1")) +

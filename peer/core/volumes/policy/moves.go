@@ -162,7 +162,7 @@ func (r MoveRules) IsRunningAtMostOnce(job *record.Job, key record.SlotKey) bool
 }
 
 // WhyNotSendable returns a reason if a primary volume cannot be sent to another node, because orch cannot read its
-// files or its node cannot migrate volumes. Otherwise it returns nil.
+// files or its node is down or has no engine. Otherwise it returns nil.
 func (r MoveRules) WhyNotSendable(volume *record.Volume) *reason.Reason {
 	if !r.canReadFiles(volume) {
 		return reason.New(reason.CannotMigrateCustomDriver)
@@ -174,7 +174,7 @@ func (r MoveRules) WhyNotSendable(volume *record.Volume) *reason.Reason {
 			return nil
 		}
 	}
-	return reason.New(reason.TooOldToMigrate, r.facts.NameOf(nodes[0]))
+	return reason.New(reason.CannotSendVolumes, r.facts.NameOf(nodes[0]))
 }
 
 // canReadFiles reports whether the volume's driver and options let orch read its files.
@@ -182,7 +182,7 @@ func (r MoveRules) canReadFiles(volume *record.Volume) bool {
 	recorded := api.Volume{Type: "volume", Source: volume.Key.Name, Driver: volume.Driver, Options: volume.Options}
 	mounts := []api.Volume{recorded}
 
-	// Older versions of orch did not record a volume's driver and options, so also check how jobs mount it.
+	// Records that earlier releases have stored lack a volume's driver and options, so also check how jobs mount it.
 	if volume.Driver == "" && r.index != nil {
 		for _, key := range r.SlotsNeeding(volume) {
 			job := r.index.Job(key.Job)

@@ -362,7 +362,7 @@ func lastUpToDateAt(volume, primary *record.Volume) time.Time {
 		return volume.LeftAt
 	}
 
-	// Version 0.2.0 does not record LeftAt. Assume that the tasks left when the newer of the two volumes was created.
+	// Records stored by 0.2.0 lack LeftAt. Assume that the tasks left when the newer of the two volumes was created.
 	createdMillis := volume.Stamp.Major
 	if primary != nil {
 		createdMillis = max(createdMillis, primary.Stamp.Major)

@@ -58,7 +58,7 @@ const slowUpdateGrace = time.Hour
 // isReplicationHealthy reports whether the primary is known to replicate without errors. Errors are reported in the
 // records of its running tasks, so it returns false if no task is running.
 func (r ReplicaRules) isReplicationHealthy(primary *record.Volume, demand record.ReplicaDemand) bool {
-	// Older versions of orch silently stop replicating when no job requests copies.
+	// Settings that an earlier release has stored end with the last job that requests copies.
 	if len(demand.Requests) == 0 && !primary.CopyDemand.OutlastsJobs() {
 		return false
 	}

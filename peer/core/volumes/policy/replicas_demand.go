@@ -160,8 +160,8 @@ func strictestDemand(jobs []*record.Job) record.ReplicaDemand {
 	return demand
 }
 
-// recordedDemand returns the replication settings recorded on the named volume's primary. Older versions of orch clear
-// them when no job requests copies. If they are missing, the volume therefore keeps its current number of copies.
+// recordedDemand returns the replication settings recorded on the named volume's primary. Records that earlier releases have
+// stored lack them if no job requested copies. The volume then keeps its current number of copies.
 func (r ReplicaRules) recordedDemand(name string) record.ReplicaDemand {
 	if primary := r.facts.PrimaryOf(name); primary != nil && primary.CopyDemand != nil {
 		return *primary.CopyDemand

@@ -9,7 +9,7 @@ import (
 )
 
 func TestSlowReplicaIsReadForAnHour(t *testing.T) {
-	c := nodetest.NewPrimary(t, 1, "3", nil)
+	c := nodetest.NewPrimary(t, 1, nil)
 	c.Pass(time.Minute)
 	for age, want := range map[time.Duration]bool{time.Minute: false, time.Hour: false, 2 * time.Hour: true} {
 		if got := policy.Replicas(c.World(c.Now)).WhyTooOld("data", c.Now.Add(-age)); (got != nil) != want {

@@ -192,8 +192,8 @@ func WithTwinRole(next record.Writers, w *world.World, job *record.Job, previous
 	return next
 }
 
-// PastTwins lists the twins whose last run overlapped with that of the task. Versions up to 0.8.0 remember no pairs of
-// twins, so only the records show which stopped tasks have run together.
+// PastTwins lists the twins whose last run overlapped with that of the task. Releases up to 0.8.0 have stored no pairs of
+// twins, so only their records show which stopped tasks have run together.
 func PastTwins(w *world.World, job *record.Job, task *record.Assignment) (all []Twin) {
 	spec := job.SpecWithHash(task.Hash)
 	if spec == nil || task.StartedAt.IsZero() {

@@ -12,6 +12,7 @@ import (
 // Guards say who may use a route. A request has to pass all that are not nil, in this order.
 type Guards struct {
 	Missing bool           // the job with the guards is not stored, so nobody gets in
+	Private bool           // the route has no other guard, and a private name; see private.go
 	Allow   []netip.Prefix // the networks of the clients
 	Basic   *BasicAuth
 	Login   *Login
@@ -23,12 +24,16 @@ type BasicAuth struct {
 	Err   error // why there are no Users, so that nobody gets in
 }
 
+// exist reports whether the route has an access rule. Private is none, so its clients are not distrusted.
 func (g Guards) exist() bool { return g.Missing || g.Allow != nil || g.Basic != nil || g.Login != nil }
 
 // fingerprint returns a text that is the same for guards that admit the same requests.
 func (g Guards) fingerprint() (text string) {
 	if g.Missing {
 		return "missing"
+	}
+	if g.Private {
+		return "private"
 	}
 	if g.Allow != nil {
 		text = fmt.Sprint(g.Allow)
@@ -47,6 +52,10 @@ func (p *Proxy) admit(r *http.Request, x *exchange) bool {
 	g := x.route.Guards
 	if g.Missing {
 		x.refuse(r, http.StatusForbidden, "the service that protects this path is not deployed")
+		return false
+	}
+	if g.Private && !p.private.has(x.client) {
+		x.refuse(r, http.StatusForbidden, notPrivate)
 		return false
 	}
 	if g.Allow != nil && (x.client.hidden || !isIn(g.Allow, x.client.address)) {

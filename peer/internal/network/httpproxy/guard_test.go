@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/netip"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"golang.org/x/crypto/bcrypt"
 
@@ -82,6 +84,41 @@ func TestAllow(t *testing.T) {
 		r.is("a redirect", r.get(shop+"old"), "403")
 		r.is("a redirect from inside", r.send(insider, "GET", shop+"old", nil), "308 "+shop+"new")
 		r.is("a challenge", r.get(shop+"challenge"), "200 answer")
+	})
+}
+
+func TestPrivateName(t *testing.T) {
+	virtual(t, 100, func(_ *testing.T, r *rig) {
+		own := "2001:db8:1:2::5"
+		r.private.addresses = func() ([]net.Addr, error) {
+			return []net.Addr{
+				&net.IPNet{IP: net.ParseIP(own), Mask: net.CIDRMask(128, 128)},
+				&net.IPNet{IP: net.ParseIP(stranger), Mask: net.CIDRMask(24, 32)},
+			}, nil
+		}
+		private := Guards{Private: true}
+		r.task("web", nil)
+		r.routes(guarded(to("", "web"), private), Route{Path: "/old", RedirectPath: "/new", Guards: private})
+
+		const neighbour = "2001:db8:1:2:aaaa::1"
+		for _, tt := range []struct{ from, chain, want string }{
+			{insider, "", "200 web"}, {"100.64.0.1", "", "200 web"}, {"fd00::1", "", "200 web"}, {neighbour, "", "200 web"},
+			{stranger, "", "403 this name is served only to private"}, {stranger, insider, "403"}, {"2001:db8:1:3::5", "", "403"},
+			{"10.0.0.1", insider, "200 web"}, {"10.0.0.1", neighbour, "200 web"}, {"10.0.0.1", stranger, "403"}, {"10.0.0.1", "unknown", "403"},
+		} {
+			r.is(tt.from+" for "+tt.chain, r.send(tt.from, "GET", shop, nil, "X-Forwarded-For", tt.chain), tt.want)
+		}
+		r.is("a redirect", r.get(shop+"old"), "403")
+		r.is("a redirect from inside", r.send(insider, "GET", shop+"old", nil), "308 "+shop+"new")
+		r.is("an odd path from inside", r.send(insider, "GET", shop+"x/../y", nil), "200 web")
+
+		own = "2001:db8:9::5"
+		time.Sleep(ownNetworksAge)
+		r.is("the former network", r.send(neighbour, "GET", shop, nil), "403")
+
+		r.routes(guarded(to("", "web"), private), to("/public", "web"))
+		r.is("a public path", r.get(shop+"public"), "200 web")
+		r.is("a way out of it", r.literal("shop.test", "/public/../admin"), "400 Bad")
 	})
 }
 

@@ -89,6 +89,7 @@ type Proxy struct {
 	connections, requests *fairlimit.Limit
 	handshakes            *rate.Limiter
 	passwords             *htpasswd.Checker
+	private               privateClients
 
 	routing  atomic.Pointer[routing] // never nil
 	closing  atomic.Bool             // each answer closes its connection
@@ -111,6 +112,7 @@ func New(cfg Config) *Proxy {
 		handshakes: rate.NewLimiter(rate.Limit(perSecond), perSecond/10), backends: map[backendKey]*backend{}, counters: map[string]*counter{},
 		passwords: htpasswd.NewChecker(), released: map[*backend]bool{}, sites: map[string]Site{}, sitesOfJob: map[string]map[string]bool{},
 	}
+	p.private.addresses = net.InterfaceAddrs
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	p.routing.Store(&routing{outdated: make(chan struct{})})
 	quiet := log.New(io.Discard, "", 0) // strangers must not fill the log
@@ -226,7 +228,9 @@ func (p *Proxy) handle(w http.ResponseWriter, r *http.Request) {
 	x.route = x.site.route(r.URL.Path)
 	switch {
 	case x.route != nil && x.route.redirects() && !x.route.Guards.exist():
-		x.redirect(r, x.redirectTarget(r))
+		if p.admit(r, x) {
+			x.redirect(r, x.redirectTarget(r))
+		}
 	case !x.site.plain && !x.client.https && !x.route.takesChallenge(r):
 		x.redirect(r, "https://"+hostName(r.Host)+r.URL.RequestURI())
 	case x.route == nil:

@@ -133,6 +133,11 @@ func (b builder) site(s Site) *site {
 	var ofSite distrust
 	for _, r := range s.Routes {
 		ofSite = ofSite.and(distrustOf(r.Guards))
+
+		// A public path of a private site must not lead to the others, as in /public/../admin.
+		if r.Guards.Private != s.Routes[0].Guards.Private {
+			ofSite.nearGuard = true
+		}
 	}
 
 	made := &site{name: s.Name, plain: s.Plain}

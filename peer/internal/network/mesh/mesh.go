@@ -42,9 +42,11 @@ const (
 type Config struct {
 	Node api.NodeID // this node
 	File string     // where the addresses are kept
-	// PublishOn is the address of the node on which ingress ports are opened. The zero value stands
-	// for all.
+	// PublishOn is the address of the node for the ports of domains, and for ingress ports that name none. The zero value, 0.0.0.0 and ::
+	// stand for all addresses.
 	PublishOn netip.Addr
+	// DefaultHostIP, if set, is the address of those ingress ports while PublishOn is the zero value.
+	DefaultHostIP netip.Addr
 	// Listen, if set, replaces net.Listen for the ports that the mesh serves on the node itself.
 	Listen func(network, address string) (net.Listener, error)
 	// OpenGateway is runtime.NetworkDriver.OpenNetwork. It is called again whenever the gateway has
@@ -121,6 +123,10 @@ func Open(cfg Config) *Mesh {
 	if cfg.Listen == nil {
 		cfg.Listen = net.Listen
 	}
+	if cfg.PublishOn.IsUnspecified() {
+		cfg.PublishOn, cfg.DefaultHostIP = netip.Addr{}, netip.Addr{}
+	}
+	cfg.DefaultHostIP = cmp.Or(cfg.PublishOn, cfg.DefaultHostIP)
 
 	m := &Mesh{
 		cfg: cfg, wake: make(chan struct{}, 1), book: newAddressBook(), opened: map[endpoint]io.Closer{},
@@ -142,7 +148,7 @@ func Open(cfg Config) *Mesh {
 	m.SetDomainPorts(nil)
 	m.openedAt = time.Now()
 	m.unopened.Store(&listenErrorsByName{})
-	m.plan.Store(newPlan(&table{}, m.book, cfg.PublishOn, time.Time{}))
+	m.plan.Store(newPlan(&table{}, m.book, cfg.DefaultHostIP, time.Time{}))
 	m.gatewayErr = errors.New("this node's task gateway is not running yet")
 	if cfg.OpenGateway == nil {
 		m.gatewayErr = runtime.ErrNoNetwork
@@ -332,7 +338,7 @@ func (m *Mesh) apply() {
 	if changed {
 		m.unsaved.Store(true)
 	}
-	p := newPlan(t, m.book, m.cfg.PublishOn, now)
+	p := newPlan(t, m.book, m.cfg.DefaultHostIP, now)
 	p.addDomainPorts(*m.domainPorts.Load(), m.cfg.PublishOn)
 	m.plan.Store(p)
 	m.traffic.forget(p.jobs, now)

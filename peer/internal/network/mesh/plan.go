@@ -102,10 +102,23 @@ func newPlan(t *table, b *addressBook, publishOn netip.Addr, now time.Time) *pla
 func (p *plan) addDomainPorts(ports map[int]string, publishOn netip.Addr) {
 	for port, job := range ports {
 		at := ingressAt(api.Port{Published: port}, publishOn)
-		if _, taken := p.endpoints[at]; !taken {
+		if !p.overlapsIngress(at.at) {
 			p.endpoints[at] = target{job: job, domains: true}
 		}
 	}
+}
+
+// overlapsIngress reports whether an ingress port of p needs the port at, on one or all of its addresses.
+func (p *plan) overlapsIngress(at netip.AddrPort) bool {
+	asPort := func(at netip.AddrPort) api.Port {
+		return api.Port{HostIP: at.Addr().String(), Published: int(at.Port())}
+	}
+	for other := range p.endpoints {
+		if other.kind == ingressPort && other.at.Port() == at.Port() && asPort(other.at).Collides(asPort(at)) {
+			return true
+		}
+	}
+	return false
 }
 
 // service returns the service behind t and its port, or why there is none.

@@ -73,7 +73,7 @@ func (m *Mesh) Denials() ([]api.Denial, time.Time) {
 	return slices.Collect(maps.Values(a.denials)), a.since
 }
 
-// InheritDenials continues the count of the previous agent, which has begun at since. Agents of earlier releases hand over nothing.
+// InheritDenials continues the count of the previous agent, which has begun at since.
 func (m *Mesh) InheritDenials(denials []api.Denial, since time.Time) {
 	a := m.admission
 	a.mu.Lock()

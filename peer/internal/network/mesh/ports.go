@@ -21,7 +21,19 @@ func ingressAt(port api.Port, publishOn netip.Addr) endpoint {
 
 // listenOnNode opens a TCP port of the node itself, on all its addresses if at has none.
 func (m *Mesh) listenOnNode(at netip.AddrPort) (net.Listener, error) {
-	return m.cfg.Listen("tcp", hostPort(at))
+	return m.cfg.Listen(familyOf(at), hostPort(at))
+}
+
+// familyOf returns the network on which package net listens at that address. With "tcp", it would open both IPv4 and IPv6 for 0.0.0.0
+// and for ::, while Docker opens only one of them.
+func familyOf(at netip.AddrPort) string {
+	switch at.Addr() {
+	case netip.IPv4Unspecified():
+		return "tcp4"
+	case netip.IPv6Unspecified():
+		return "tcp6"
+	}
+	return "tcp"
 }
 
 // hostPort returns at as package net reads it, also if it has no address.
@@ -54,7 +66,8 @@ func (m *Mesh) Closed(ports []api.Port) map[int]string {
 		if open[port.Published] {
 			continue
 		}
-		l, err := net.Listen("tcp", hostPort(ingressAt(port, m.cfg.PublishOn).at))
+		at := ingressAt(port, m.cfg.PublishOn).at
+		l, err := net.Listen(familyOf(at), hostPort(at))
 		switch {
 		case err == nil:
 			_ = l.Close() // nobody has used it

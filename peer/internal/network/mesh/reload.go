@@ -46,7 +46,7 @@ func (m *Mesh) Retire() reload.Listeners {
 	}
 	clear(m.opened)
 
-	// The successor takes over the unlisted ports with its first plan, unless it is of an earlier release.
+	// The successor takes over the unlisted ports with its first plan.
 	if g := m.gateway.Load(); g != nil && g.stopHolding != nil {
 		time.AfterFunc(learnTime, g.stopHolding)
 	}

@@ -17,6 +17,6 @@
 // through later moves, copies and promotions. If the fingerprint still matches, and arriving data has been through that move, then every
 // difference between the two was made by the tasks. The old data can then be replaced instead of being set aside.
 //
-// The check has no false positives. It fails if anything is missing: after a write, with a new data directory, or when the data has passed
-// through a node of an earlier release. A timeline cannot give this proof, since unrelated data can cover the same times.
+// The check has no false positives. It fails if anything is missing: after a write, with a new data directory, or when an earlier release
+// has stored the data without a lineage. A timeline cannot give this proof, since unrelated data can cover the same times.
 package ancestry

@@ -34,7 +34,7 @@ func (e Entry) isFile() bool { return e.ID != 0 }
 func (e Entry) isSpecial() bool { return !e.Mode.IsRegular() && !e.Mode.IsDir() }
 
 // SpecialLinks keeps the hard links to symbolic links, pipes and devices: it has a name in the target for each that has several.
-// Earlier releases take all that has an [Entry.ID] for a regular file, so these have their inode in Extended, which those ignore.
+// Only regular files have an [Entry.ID], so these have their inode in Extended.
 type SpecialLinks map[Entry]string
 
 // record records that the target has e under that name.

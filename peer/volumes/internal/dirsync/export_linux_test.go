@@ -1,6 +1,7 @@
 package dirsync
 
 import (
+	"maps"
 	"os"
 	"testing"
 	"time"
@@ -59,13 +60,26 @@ func FileSum(size int64, blocks []uint64) uint64 {
 // Scan reads a tree to which nobody writes, and returns its state, with all files in Sums.
 func Scan(root *os.Root) (State, error) {
 	state, err := ScanSparse(root)
-	return state.Dense(), err
+	return state.dense(), err
 }
 
 // State reads all files of the target and returns what it has, as [Scan] does.
 func (t *Target) State() (State, error) {
 	state, err := t.SparseState()
-	return state.Dense(), err
+	return state.dense(), err
+}
+
+// dense returns the state with the hashes in Sparse expanded into Sums.
+func (s State) dense() State {
+	sums := map[uint64][]uint64{}
+	maps.Copy(sums, s.Sums)
+	for _, entry := range s.Entries {
+		if _, isSparse := s.Sparse[entry.ID]; isSparse {
+			hashes := s.sumsOf(entry)
+			sums[entry.ID] = hashes.dense(entry.Size)
+		}
+	}
+	return State{Entries: s.Entries, Sums: sums}
 }
 
 // CopyNonZero is how [CopySparse] copies on a file system that does not report holes.

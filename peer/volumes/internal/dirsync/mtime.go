@@ -9,7 +9,7 @@ import (
 )
 
 // Nanoseconds since 1970 overflow an int64 in 2262, and file systems store later times. So [Entry.Modified] counts microseconds from
-// farSeconds on, in both directions. Earlier releases take such a value for a time between 2255 and 2262.
+// farSeconds on, in both directions.
 const (
 	farSeconds  = 9_000_000_000 // in March 2255
 	farNanos    = farSeconds * 1_000_000_000

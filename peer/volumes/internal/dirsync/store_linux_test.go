@@ -167,7 +167,7 @@ func TestOtherDiskSendsOnlyDifferences(t *testing.T) {
 	}
 }
 
-// A store of release 585abb0 sends no paths. If it was filled from the same disk, its files are matched by their IDs.
+// A store whose initial sync was interrupted has no paths yet. If it was filled from the same disk, its files are matched by their IDs.
 func TestStoreWithoutNames(t *testing.T) {
 	dir, s := t.TempDir(), newStore(t)
 	testkit.Write(t, filepath.Join(dir, "file"), "content")

@@ -22,7 +22,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// Bounds for the pauses between two polls of a task's TCP ports. They stay short for old tasks too, because domains, older nodes and nodes
+// Bounds for the pauses between two polls of a task's TCP ports. They stay short for old tasks too, because domains and nodes
 // without root reach only the ports that a poll has found.
 const (
 	leastPause = 250 * time.Millisecond

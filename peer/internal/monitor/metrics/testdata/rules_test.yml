@@ -53,7 +53,7 @@ tests:
               summary: Prometheus has no orch targets
               description: Check the address, the token and the certificate in http_sd_configs.
 
-  - name: a node runs an older release
+  - name: a node does not answer scrapes
     interval: 1m
     input_series:
       - {series: 'up{orch_cluster="c",instance="n2",node="n2",via="a"}', values: '0x15'}
@@ -67,7 +67,7 @@ tests:
           - exp_labels: {severity: warning, orch_cluster: c, node: n2}
             exp_annotations:
               summary: Node n2 is up but cannot be scraped
-              description: The node may run an older version of orch. To list versions, run orch nodes -o wide.
+              description: The node may be overloaded, or unreachable from the node that Prometheus scrapes. To check, run orch status.
 
   - name: one disk fills up, and one is low and steady
     interval: 1m

@@ -1,0 +1,27 @@
+name: Random tests
+
+on:
+  schedule:
+    - cron: '17 3 * * 1'
+  workflow_dispatch:
+  workflow_call: # by the release workflow
+
+permissions:
+  contents: read
+
+jobs:
+  random:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version: 1.26.x
+          check-latest: true
+      # A scheduled run tries new seeds. Any other run, such as that of a release, starts at the first seed.
+      - run: sudo --preserve-env env "PATH=$PATH" bash .ci/run test-random "FIRST=$FIRST"
+        env:
+          FIRST: ${{ github.event_name == 'schedule' && format('{0}00', github.run_number) || '1' }}
