@@ -47,3 +47,13 @@ func (a *Assignment) IsOptionalMove() bool {
 func (a *Assignment) LackedCapacity() bool {
 	return a.StopFirst && a.AuctionKind == reason.KindLackedCapacity
 }
+
+// IsKnownToListen reports whether the task, or the instance that it replaces, has been seen to listen on a port. The assignment may be nil.
+func (a *Assignment) IsKnownToListen() bool {
+	if a == nil {
+		return false
+	}
+
+	oldListens := a.OldInstance != nil && a.OldInstance.OpenPorts != ""
+	return a.OpenPorts != "" || oldListens || a.Restores == ReadyWhenListening
+}
