@@ -30,11 +30,12 @@ func (j Job) ChangesOnlyPriority(next Job) bool {
 	return len(j.Differs(next)) == 0
 }
 
-// ChangesOnlyScheduling reports whether next differs from j in Priority, MaxAttempts or Apart, and
+// ChangesOnlyScheduling reports whether next differs from j in Priority, MaxAttempts, MaxRestarts or Apart, and
 // in nothing else. Unlike other changes, these do not restart a batch job.
 func (j Job) ChangesOnlyScheduling(next Job) bool {
-	changed := j.Priority != next.Priority || j.MaxAttempts != next.MaxAttempts || j.Apart != next.Apart
+	changed := len(j.Differs(next)) > 0
 	next.MaxAttempts = j.MaxAttempts
+	next.MaxRestarts = j.MaxRestarts
 	next.Apart = j.Apart
 	return changed && j.ChangesOnlyPriority(next)
 }
@@ -62,14 +63,48 @@ func (j Job) validateTimeLimit(bad *fieldErrors) {
 	}
 }
 
-// maxAttempts is the highest [Job.MaxAttempts].
-const maxAttempts = 1000
+const (
+	// UnlimitedAttempts is the [Job.MaxAttempts] of a job whose tasks are retried until they succeed.
+	UnlimitedAttempts = -1
+	// MaxRestartCount is the highest [Job.MaxRestarts].
+	MaxRestartCount = 1000
+
+	maxAttempts     = 1000 // the highest [Job.MaxAttempts]
+	defaultAttempts = 3    // for a batch job without a schedule
+)
+
+// AttemptLimit returns how many times a task may fail before it is no longer retried, with the defaults applied. 0 means unlimited.
+func (j Job) AttemptLimit() int {
+	switch {
+	case j.Once():
+		return 1
+	case j.MaxAttempts != 0:
+		return max(j.MaxAttempts, 0)
+	case j.MaxRestarts > 0:
+		return j.MaxRestarts + 1
+	case j.Type != BatchJob:
+		return 0
+	case j.Schedule != "":
+		return 1
+	}
+	return defaultAttempts
+}
+
+// normalizeRetries clears the limits that have no effect on j.
+func normalizeRetries(j *Job) {
+	if j.Type != BatchJob && j.MaxAttempts == UnlimitedAttempts {
+		j.MaxAttempts = 0
+	}
+	if j.Restart.Policy == "no" {
+		j.MaxRestarts = 0
+	}
+}
 
 func (j Job) validateMaxAttempts(bad *fieldErrors) {
 	switch {
-	case j.MaxAttempts == 0:
+	case j.MaxAttempts == 0, j.MaxAttempts == UnlimitedAttempts:
 	case j.MaxAttempts < 0 || j.MaxAttempts > maxAttempts:
-		bad.add("max_attempts", "must be from 0 (no limit) to %d", maxAttempts)
+		bad.add("max_attempts", "must be from 1 to %d, or -1 for no limit", maxAttempts)
 	case j.Type != BatchJob:
 		bad.add("max_attempts", "only a batch job can have a limit on attempts")
 	case j.Once() && j.MaxAttempts > 1:
@@ -82,6 +117,13 @@ func (j Job) validateMaxAttempts(bad *fieldErrors) {
 func keepMaxAttempts(j *Job, old Job) {
 	if j.Type == BatchJob && !j.Once() {
 		j.MaxAttempts = cmp.Or(j.MaxAttempts, old.MaxAttempts)
+	}
+}
+
+// keepMaxRestarts copies the limit on restarts from old to j, if j has none and has the same restart policy.
+func keepMaxRestarts(j *Job, old Job) {
+	if j.Restart == old.Restart {
+		j.MaxRestarts = cmp.Or(j.MaxRestarts, old.MaxRestarts)
 	}
 }
 

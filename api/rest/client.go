@@ -322,7 +322,7 @@ func (e *endpoint) newRequest(ctx context.Context, q request, token string) (*ht
 		req.Header.Set("Content-Type", mediaTar)
 	} else if body != nil {
 		req.Header.Set("Content-Type", mediaJSON)
-		req.Header.Set(headerFormat, strconv.Itoa(api.FormatSix))
+		req.Header.Set(headerFormat, strconv.Itoa(api.FormatSeven))
 	}
 	if q.accept != "" {
 		req.Header.Set("Accept", q.accept)

@@ -26,7 +26,7 @@ var requestHeaders = map[string]struct {
 		"ETags, or * for any; if the job has none of them, the response is 412 and nothing changes"},
 	"If-None-Match": {object{"type": "string"}, "with *, the response is 412 if there is a job of that name"},
 	"Orch-Format": {object{"type": "integer", "minimum": 1},
-		"the newest data format that the client knows; 1 if it is missing. With 1, these fields keep their values in the job where the request leaves them empty, since the client may not know them: host_ip of a port, scratch, user, working_dir, entrypoint, hostname, extra_hosts, init, read_only, tmpfs, ulimits, cap_add, cap_drop, healthcheck, secrets and needs. So does digest if image is the same. Likewise, max_attempts, apart and autoscale can be cleared only with 6 or higher"},
+		"the newest data format that the client knows; 1 if it is missing. With 1, these fields keep their values in the job where the request leaves them empty, since the client may not know them: host_ip of a port, scratch, user, working_dir, entrypoint, hostname, extra_hosts, init, read_only, tmpfs, ulimits, cap_add, cap_drop, healthcheck, secrets and needs. So does digest if image is the same. Likewise, max_attempts, apart and autoscale can be cleared only with 6 or higher, and max_restarts only with 7 or higher"},
 	"Orch-Digest": {object{"type": "string", "enum": []string{"keep"}},
 		"with keep, a digest that is missing or empty is left unresolved, and no registry is queried"},
 	"Idempotency-Key": {object{"type": "string", "maxLength": 255},

@@ -376,7 +376,7 @@ func (d dice) sideJob() string {
 		"files -v $SRV/files:/files"+d.of("", mounts)+" files:1",
 		"shard --replicas 2 -v shard{{.Task.Slot}}:/shard"+d.of("", d.copyFlags())+" shard:1",
 		"side --network container:"+d.ownJob()+d.of("", mounts)+" side:1",
-		"fill --type batch --restart "+d.of("no", "on-failure --max-attempts 2")+mounts+d.of("", " -d")+
+		"fill --type batch --restart "+d.of("no", "on-failure:2 --max-attempts 2")+mounts+d.of("", " -d")+
 			d.rarely(" --time-limit 8s")+" fill:1 sleep 15",
 		"cron"+schedule+d.rarely(" --time-zone UTC --max-attempts 1")+mounts+d.of("", d.copyFlags())+" cron:1 sleep 5",
 		"backup"+schedule+" -v "+d.copied()+"@copy:/in:ro backup:1 sleep 5",
@@ -480,6 +480,7 @@ var drawnFields = map[string]string{
 	"Copies": "--copies", "CopyEvery": "--copy-every", "MaxPause": "--max-pause", "Attended": "--like", "NetworkMode": "--network",
 	"TimeLimit": "--time-limit", "PostStart": "post_start:", "PreStop": "pre_stop:", "Priority": "--priority", "Domains": "--domain",
 	"Privileged": "--privileged", "MaxAttempts": "--max-attempts", "Autoscale": "--autoscale", "Apart": "--apart",
+	"MaxRestarts": "on-failure:2",
 }
 
 // fieldsLeftOut are the fields of a job that no year draws, by the reason.

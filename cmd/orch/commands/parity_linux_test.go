@@ -358,7 +358,7 @@ func (r *parityRig) send(method, path string, body []byte) reply {
 	request, err := http.NewRequestWithContext(r.T.Context(), method, "http://127.0.0.1:7070"+path, bytes.NewReader(body))
 	testkit.Must(r.T, err)
 	request.Header.Set("Content-Type", "application/json")
-	request.Header.Set("Orch-Format", "6")
+	request.Header.Set("Orch-Format", "7")
 
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return r.dial(ctx) }
 	response, err := (&http.Transport{DisableKeepAlives: true, DialContext: dial}).RoundTrip(request)

@@ -31,7 +31,7 @@ func TestSchedulingFlagsAreRefused(t *testing.T) {
 			"--apart db --network container:db":          "set the group on that job",
 			"--apart db -v data:/data:ro":                "both mount volume data",
 			"--max-attempts 2":                           "only a batch job",
-			"--max-attempts -1 --type batch":             "must be from 0",
+			"--max-attempts -2 --type batch":             "must be from 1",
 			"--max-attempts 2 --type batch --restart no": "only one attempt",
 		} {
 			o.orch("run -d --name refused "+flags+" v1", exit.Usage, want)

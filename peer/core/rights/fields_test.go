@@ -57,7 +57,7 @@ var harmless = map[string]string{
 	"it says when, where and how often tasks run": `type replicas resources limits restart
 		stop_timeout start_timeout failover_after on_partition
 		max_parallel update pack constraints spread_over max_per_node schedule time_zone time_limit scratch copies
-		copy_every max_pause volumes.data volumes.external max_attempts autoscale`,
+		copy_every max_pause volumes.data volumes.external max_attempts max_restarts autoscale`,
 	"uploaded directories are checked, see TestClusterTokenAndUploadedFiles; other images are shared": `image digest`,
 	"it affects only jobs of the same project, see TestApartGroupOfAProtectedJob":                     `apart`,
 	"it is a detail of something that is checked": `devices.target devices.permissions ports.target
