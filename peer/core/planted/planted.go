@@ -95,6 +95,9 @@ const (
 	ReplacesBeforeReady // stops the next task as soon as the previous replacement runs
 	QueuesNoReplacement // batch tasks take all capacity that frees, while a replacement waits for it
 	StopsGlobalsFirst   // a draining node stops its global tasks while other tasks still run
+	OverlapsWorkers     // an update or a move starts a single worker beside its old instance
+	FailsRunningWorkers // a single worker that misses its start timeout is replaced before it has exited
+	StrandsMovedWorkers // a single worker whose move has failed does not return to its old node
 
 	// Starting on data, and moving it.
 

@@ -128,6 +128,8 @@ type Assignment struct {
 	Evicted bool `json:"evicted,omitempty"`
 	// Move is the purpose of the move that led to the attempt, as in [bidding.AwardSlot].
 	Move bidding.MovePurpose `json:"move,omitzero"`
+	// StoppedToMove means that the task is a single worker whose old instance, on Move.From, was stopped for this attempt.
+	StoppedToMove bool `json:"stopped_to_move,omitempty"`
 	// Stacked means that an update has moved the task from a node of its own to the node of another replica.
 	Stacked bool `json:"stacked,omitempty"`
 	// AtNodeLimit means that an update has stopped a healthy task first, because the job's limit per node ruled out a second instance.
