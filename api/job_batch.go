@@ -30,14 +30,33 @@ func (j Job) ChangesOnlyPriority(next Job) bool {
 	return len(j.Differs(next)) == 0
 }
 
-// ChangesOnlyScheduling reports whether next differs from j in Priority, MaxAttempts, MaxRestarts or Apart, and
-// in nothing else. Unlike other changes, these do not restart a batch job.
+// ChangesOnlyScheduling reports whether next differs from j, but runs the same work. Such a change does not repeat completed tasks.
 func (j Job) ChangesOnlyScheduling(next Job) bool {
-	changed := len(j.Differs(next)) > 0
-	next.MaxAttempts = j.MaxAttempts
-	next.MaxRestarts = j.MaxRestarts
-	next.Apart = j.Apart
-	return changed && j.ChangesOnlyPriority(next)
+	return len(j.Differs(next)) > 0 && j.SameWork(next)
+}
+
+// LabelRun is the label whose change runs a batch job again.
+const LabelRun = "orch.run"
+
+// SameWork reports whether the tasks of j and next run the same program on the same input. It ignores how many tasks run, where and when,
+// their resources, and how they are labeled, monitored, stopped and retried.
+func (j Job) SameWork(next Job) bool {
+	// A failed lookup or another pull policy leaves a job without a digest, which does not show that the image has changed.
+	if j.Digest == "" && next.Pull != "always" || next.Digest == "" {
+		next.Digest = j.Digest
+	}
+	return j.Labels[LabelRun] == next.Labels[LabelRun] && j.workHash() == next.workHash()
+}
+
+// workHash is [Job.TemplateHash] without the fields that [Job.SameWork] ignores.
+func (j Job) workHash() string {
+	j.Resources, j.Limits = Resources{}, Resources{}
+	j.ShmSize, j.PidsLimit, j.Ulimits = 0, 0, nil
+	j.ContainerLabels = nil
+	j.Logging, j.Healthcheck = Logging{}, Healthcheck{}
+	j.StopSignal, j.StopTimeout = "", 0
+	j.Pull = ""
+	return j.TemplateHash(0)
 }
 
 // validateSchedule checks whether the job can have a schedule. The cron expression is parsed by the node that receives the job.
