@@ -26,6 +26,9 @@
 // A node that is cut off needs a minute or more until Serf has declared all others failed. [Membership.Isolated] detects the isolation much
 // earlier.
 //
+// A dead member may still be running out of reach. It counts as halted only while its host refuses connections, accepts them for an agent
+// that says nothing, or is missing from this node's subnet. If most members halt at once, that also replaces Serf's late verdict.
+//
 // # Joining and finding the cluster again
 //
 // A node joins through the address of any member. After that it remembers the addresses of all members in its peer book, a file, and
@@ -85,6 +88,7 @@
 //   - join.go, redial.go, dnsseeds.go, peerbook.go: joining a cluster, and finding it again
 //   - forget.go, bans.go: nodes that are not dialled any more, and those that are kept out
 //   - detector.go, overload.go, profile.go: which nodes are dead, and how soon that is known
+//   - halt.go: which dead nodes are known not to be running
 //   - refutations.go: ending the suspicions whose refutations this node has missed
 //   - pulse.go, silence.go: which nodes have stopped answering, before Serf declares them dead
 //   - links.go: closing connections that cannot work any more

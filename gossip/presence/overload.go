@@ -18,8 +18,8 @@ const pingInterval = time.Second
 // minPingTimeout is how long such a ping waits if this node is not overloaded.
 const minPingTimeout = 400 * time.Millisecond
 
-// measureLateness regularly records how late a timer fires, until ctx ends. The pulses are read on the same timer, so that they cost no
-// wakeup.
+// measureLateness regularly records how late a timer fires, until ctx ends. The pulses and the dead members are checked on the same
+// timer, so that they cost no wakeup.
 func (m *Membership) measureLateness(ctx context.Context, every time.Duration) {
 	pulses := pulseWatch{m: m, pulses: map[network.Conn]p2p.Pulse{}, lastMiss: map[peer.ID]missedBeat{}}
 	timer := time.NewTimer(every)
@@ -37,6 +37,7 @@ func (m *Membership) measureLateness(ctx context.Context, every time.Duration) {
 		m.noteLateness()
 		m.catchUp()
 		pulses.look(ctx)
+		m.watchHalts(ctx)
 	}
 }
 

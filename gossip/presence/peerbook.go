@@ -30,6 +30,8 @@ type bookPeer struct {
 	Addr    netip.AddrPort   `json:"addr"` // gossip address at which it was last seen alive
 	Seen    time.Time        `json:"seen"`
 	Earlier []netip.AddrPort `json:"earlier,omitempty"` // latest first; never changed in place
+
+	PeerPort uint16 `json:"peer_port,omitempty"` // 0 if this node could not dial it at Addr
 }
 
 // movedTo returns p with addr as the current address. It keeps the former addresses, because some
@@ -138,8 +140,10 @@ func (b *peerBook) update(all map[string]members.Member, self string, now time.T
 		switch {
 		case id == self:
 		case m.Status == members.Alive:
-			b.peers[id] = have.movedTo(m.GossipAddr(), now)
-			changed = b.reuse(m.GossipAddr()) || changed || !ok || have.Addr != m.GossipAddr()
+			seen := have.movedTo(m.GossipAddr(), now)
+			seen.PeerPort = uint16(m.PeerPort)
+			b.peers[id] = seen
+			changed = b.reuse(seen.Addr) || changed || !ok || have.Addr != seen.Addr || have.PeerPort != seen.PeerPort
 		case m.Status == members.Left:
 			changed = b.remove(id) || changed
 		}

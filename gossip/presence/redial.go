@@ -3,6 +3,7 @@ package presence
 import (
 	"context"
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -133,7 +134,14 @@ func (m *Membership) ExpectKey(key []byte) {
 }
 
 func (m *Membership) updateBook() {
-	newest := m.Newest()
+	newest := maps.Clone(m.Newest())
+	for id, mem := range newest {
+		if m.router.RouteTo(id).Undialable {
+			mem.PeerPort = 0
+			newest[id] = mem
+		}
+	}
+
 	m.bookMu.Lock()
 	defer m.bookMu.Unlock()
 	if m.book.update(newest, m.cfg.ID, time.Now()) {

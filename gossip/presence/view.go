@@ -24,13 +24,19 @@ func (m *Membership) Self() members.Member {
 // GossipPort returns the port in use, both TCP and UDP; 0 before Open.
 func (m *Membership) GossipPort() int { return m.Self().GossipPort }
 
-// Dead reports whether the fast detector has found a node dead before Serf did, why, and since
-// when. It says nothing about nodes that Serf has declared failed or left.
+// Dead reports whether a node has been found dead before Serf did, why, and since when. It says
+// nothing about nodes that Serf has declared failed or left.
 func (m *Membership) Dead(id string) (dead bool, why string, since time.Time) {
 	if m.detector == nil {
 		return false, "", time.Time{}
 	}
-	return m.detector.dead(id)
+	if dead, why, since = m.detector.dead(id); dead {
+		return dead, why, since
+	}
+	if halted := m.haltedSince(id); halted != nil {
+		return true, "not responding to gossip", *halted
+	}
+	return false, "", time.Time{}
 }
 
 // Isolated reports whether this node is probably cut off from the others. There are two signs: its
@@ -74,8 +80,11 @@ func (m *Membership) HasLostContact() bool {
 }
 
 // probesFail reports whether several of this node's probes have failed, although it is not overloaded.
-func (m *Membership) probesFail() bool {
-	return m.serf.Memberlist().GetHealthScore() >= isolatedScore && !m.IsOverloaded()
+func (m *Membership) probesFail() bool { return m.serfIsSlowed() && !m.IsOverloaded() }
+
+// serfIsSlowed reports whether several of this node's probes have failed. Serf then probes less often.
+func (m *Membership) serfIsSlowed() bool {
+	return m.serf.Memberlist().GetHealthScore() >= isolatedScore
 }
 
 // hearsNobody reports whether no packet has arrived at the gossip port for the time of three

@@ -101,6 +101,7 @@ func (n *Node) open(fresh bool) (*Agent, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.Net.PlugIn(n.Name)
 	nd := c.Net.Node(n.Name)
 	h, err := nd.Host(dir.Key)
 	if err != nil {
@@ -171,7 +172,10 @@ func (n *Node) Stop() {
 
 // Kill ends agents at the same moment, as kill -9 does. Nothing that they do from then on reaches the network, the
 // engine or the table, and their tasks go on running. Kill lets no time pass; see [Node.Wait].
-func (c *Cluster) Kill(victims ...*Node) {
+func (c *Cluster) Kill(victims ...*Node) { c.kill(c.Net.Kill, victims) }
+
+// kill ends agents, and takes them off the network with disconnect.
+func (c *Cluster) kill(disconnect func(names ...string), victims []*Node) {
 	synctest.Wait() // no agent is writing to its disk
 	// All tables are read before any agent ends, or the later victims could see the first die and replace its tasks.
 	tables := make([][]byte, len(victims))
@@ -182,7 +186,7 @@ func (c *Cluster) Kill(victims ...*Node) {
 			n.Volumes.lost.Store(true)
 		}
 	}
-	c.Net.Kill(Names(victims)...)
+	disconnect(Names(victims)...)
 	for i, n := range victims {
 		a := n.Agent
 		n.Agent = nil
@@ -199,9 +203,14 @@ func (c *Cluster) Kill(victims ...*Node) {
 	c.links()
 }
 
-// Crash is Kill, and also ends the tasks, as when a machine loses power.
-func (c *Cluster) Crash(victims ...*Node) {
-	c.Kill(victims...)
+// Crash is Kill, and also ends the tasks. The hosts refuse connections, as after a reboot.
+func (c *Cluster) Crash(victims ...*Node) { c.crash(c.Net.Kill, victims) }
+
+// Unplug is like Crash, but the hosts answer nothing until their next start, as after a power cut on a LAN.
+func (c *Cluster) Unplug(victims ...*Node) { c.crash(c.Net.Unplug, victims) }
+
+func (c *Cluster) crash(disconnect func(names ...string), victims []*Node) {
+	c.kill(disconnect, victims)
 	for _, n := range victims {
 		for _, h := range n.Containers() {
 			n.Engine.Kill(h.ID, 137)

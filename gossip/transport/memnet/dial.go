@@ -7,12 +7,17 @@ import (
 	"os"
 	"sync"
 	"syscall"
+	"time"
 
+	"github.com/exitae337/orchestergo/gossip/transport/subnet"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 // backlog is how many connections wait for a listener to accept them.
 const backlog = 128
+
+// lookupTime is how long Linux tries to look up the address of a missing host.
+const lookupTime = 3 * time.Second
 
 // listener is a port of a node that accepts connections.
 type listener struct {
@@ -79,7 +84,7 @@ func (l *listener) shut() {
 
 // Dial connects to a port of another node, as net.Dialer.DialContext does. A port without a
 // listener refuses at once. If the host does not exist, or if the link is cut in either
-// direction, Dial waits until ctx ends.
+// direction, Dial waits until ctx ends. An unplugged host causes [subnet.ErrMissing], unless it is beyond a partition.
 func (nd *Node) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	to, err := parse(addr)
 	if err != nil {
@@ -93,6 +98,12 @@ func (nd *Node) Dial(ctx context.Context, network, addr string) (net.Conn, error
 		}
 	}
 	c, err := nd.connect(remote)
+	if errors.Is(err, subnet.ErrMissing) {
+		if !timing.Sleep(ctx, lookupTime) {
+			return nil, late
+		}
+		c, err = nd.connect(remote)
+	}
 	if err == nil {
 		return c, nil
 	}
@@ -111,6 +122,9 @@ func (nd *Node) connect(remote *net.TCPAddr) (net.Conn, error) {
 		return nil, syscall.ENETDOWN
 	}
 	host := n.hosts[remote.AddrPort().Addr().Unmap()]
+	if host != nil && n.off[host.name] && n.group[nd.name] == n.group[host.name] {
+		return nil, subnet.ErrMissing
+	}
 	if host == nil || n.cut(nd.name, host.name) || n.cut(host.name, nd.name) || n.drops[portRule{nd.name, host.name, remote.Port}] {
 		return nil, syscall.ETIMEDOUT
 	}

@@ -36,6 +36,7 @@ type Net struct {
 	hosts map[netip.Addr]*Node // the same by address
 	group map[string]int       // side of the partition by name; nil without a partition
 	cuts  map[[2]string]bool   // links cut by Cut and CutOneWay: from, to
+	off   map[string]bool      // hosts without power, by name
 	links map[*link]struct{}   // open connections
 	drops map[portRule]bool    // see BlockPort
 }
@@ -54,6 +55,7 @@ func New(seed int64) *Net {
 		nodes: map[string]*Node{},
 		hosts: map[netip.Addr]*Node{},
 		cuts:  map[[2]string]bool{},
+		off:   map[string]bool{},
 		links: map[*link]struct{}{},
 		drops: map[portRule]bool{},
 	}
@@ -122,6 +124,20 @@ func (n *Net) Kill(names ...string) {
 		l.reset(name)
 	}
 }
+
+// Unplug is like Kill, but cuts the power of the hosts until PlugIn. Their connections go silent, and new ones fail in the address
+// lookup, as on a LAN.
+func (n *Net) Unplug(names ...string) {
+	n.rewire(func() {
+		for _, name := range names {
+			n.off[name] = true
+		}
+	})
+	n.Kill(names...)
+}
+
+// PlugIn gives a host its power back.
+func (n *Net) PlugIn(name string) { n.rewire(func() { delete(n.off, name) }) }
 
 // Partition splits the network: only nodes in the same group reach each other.
 // Nodes in no group form one more. It replaces an earlier partition.
@@ -230,7 +246,7 @@ func (n *Net) rewire(change func()) {
 
 // cut reports whether what one node sends to another is stopped. The caller holds mu.
 func (n *Net) cut(from, to string) bool {
-	return from != to && (n.group[from] != n.group[to] || n.cuts[[2]string{from, to}])
+	return from != to && (n.group[from] != n.group[to] || n.cuts[[2]string{from, to}] || n.off[from] || n.off[to])
 }
 
 // takes draws the delay of a message, as delay does, for a caller that does not hold mu.
