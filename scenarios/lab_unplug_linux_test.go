@@ -3,14 +3,16 @@ package scenarios_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
-// An unplugged node neither closes its connections nor refuses new ones, until it is restarted.
+// An unplugged node neither closes its connections nor refuses new ones nor answers ARP, until it is restarted.
 func TestUnpluggedNodeIsSilent(t *testing.T) {
 	parallel(t)
 	needNetwork(t)
@@ -35,10 +37,19 @@ func TestUnpluggedNodeIsSilent(t *testing.T) {
 		brief, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
 		_, err := from.Dial(brief, to.GossipAddr())
 		cancel()
-		if !os.IsTimeout(err) {
-			t.Errorf("a new connection from %s: got %v, want a timeout", from.Name, err)
+		if !os.IsTimeout(err) && !errors.Is(err, syscall.EHOSTUNREACH) {
+			t.Errorf("a new connection from %s: got %v, want no answer", from.Name, err)
 		}
 	}
+
+	eventually(ctx, t, "the address lookup fails", patience, func(ctx context.Context) error {
+		brief, cancel := context.WithTimeout(ctx, 5*time.Second)
+		defer cancel()
+		if _, err := survivor.Dial(brief, victim.GossipAddr()); !errors.Is(err, syscall.EHOSTUNREACH) {
+			return fmt.Errorf("got %v, want EHOSTUNREACH", err)
+		}
+		return nil
+	})
 
 	must(t, l.Restart(ctx, victim))
 	must(t, l.AwaitReady(ctx))

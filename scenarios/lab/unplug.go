@@ -2,6 +2,7 @@ package lab
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"syscall"
 
@@ -14,14 +15,13 @@ func FreezeWarning(why error) string {
 		"so this measures only the gossip timeout.", why)
 }
 
-// dropAll is the firewall of an unplugged node. ARP still works: without it, the kernels of the other nodes would report the host as
-// unreachable, which a dead machine behind a router does not cause.
+// dropAll is the firewall of an unplugged node. It does not stop ARP.
 const dropAll = "-A INPUT ! -i lo -j DROP\n-A OUTPUT ! -o lo -j DROP\n"
 
 // CanUnplug reports whether [Lab.UnplugHosts] can drop packets. If not, it freezes the nodes instead.
 func (l *Lab) CanUnplug() bool { return l.cfg.Network && ProbeFirewall() == nil }
 
-// UnplugHosts cuts the power of nodes: their agents and tasks die, and no IP packet enters or leaves until [Lab.Restart]. It calls
+// UnplugHosts cuts the power of nodes: their agents and tasks die, and no packet enters or leaves until [Lab.Restart]. It calls
 // began at the moment of the fault, so that the caller can start a clock.
 func (l *Lab) UnplugHosts(ctx context.Context, began func(), nodes ...*Node) error {
 	canUnplug := l.CanUnplug() // its first call takes time, which the caller's clock must not include
@@ -42,7 +42,7 @@ func (l *Lab) UnplugHosts(ctx context.Context, began func(), nodes ...*Node) err
 		if err := l.reloadFirewalls(ctx); err != nil {
 			return err
 		}
-		stop = func(n *Node) error { return l.endHosts(ctx, nil, n) }
+		stop = func(n *Node) error { return errors.Join(n.setARP(ctx, "off"), l.endHosts(ctx, nil, n)) }
 	}
 
 	var g errgroup.Group
@@ -64,9 +64,14 @@ func (n *Node) restorePower(ctx context.Context) error {
 		return nil
 	}
 	if n.lab.CanUnplug() {
-		return n.lab.reloadFirewalls(ctx)
+		return errors.Join(n.setARP(ctx, "on"), n.lab.reloadFirewalls(ctx))
 	}
 	return n.lab.endHosts(ctx, nil, n) // the node was only frozen, and no process survives a power cut
+}
+
+// setARP turns the node's ARP "on" or "off". By that, its neighbours tell a power cut from a partition.
+func (n *Node) setARP(ctx context.Context, state string) error {
+	return n.ns.run(ctx, "", "ip", "link", "set", "eth0", "arp", state)
 }
 
 // reloadFirewalls applies a change of which nodes are unplugged.
