@@ -9,8 +9,9 @@ import (
 type UpdateConfig struct {
 	// Monitor is how long an updated task must be running and healthy before its update is considered successful; 10s by default.
 	Monitor *Duration `json:"monitor,omitempty"`
-	// Order is "start-first" (the default), which stops the old task after the new one has passed the Monitor period, or "stop-first",
-	// which stops the old task before the new one starts.
+	// Order is "start-first", which stops the old task after the new one has passed the Monitor period, or "stop-first", which stops the
+	// old task before the new one starts. By default, the new task starts first, except in a service with one replica and no domain that
+	// neither publishes nor listens on a port.
 	Order string `json:"order,omitempty"`
 	// FailureAction is the action to take if a new task fails before it has passed the Monitor period: "rollback" (the default) restores
 	// the job's earlier version, "pause" stops replacing tasks, and "continue" proceeds with the update.

@@ -80,6 +80,9 @@ func auctionSlotKey(auction action.Auction, slot int) record.SlotKey {
 
 // auctionReason returns why a slot is being auctioned.
 func (au *Auctioneer) auctionReason(w *world.World, job *record.Job, auction action.Auction, slot int) *reason.Reason {
+	if !auction.Move && auction.To != "" {
+		return reason.FromText(auction.Reason)
+	}
 	if !auction.Move {
 		assignment := au.index.Slot(job.Slot(slot))
 		return w.RoomFor(job.Slot(slot)).WithMoves(w.WhyUnserved(job, assignment))
@@ -235,7 +238,7 @@ func (au *Auctioneer) countSiblings(w *world.World, job *record.Job, auctioned [
 // auctionMayPreempt reports whether any task in the auction may stop lower-priority tasks to get their capacity. Auctions
 // that rebalance a task, or add a spare for a task on an unresponsive node, never may.
 func auctionMayPreempt(w *world.World, job *record.Job, auction action.Auction) bool {
-	isRebalance := auction.To != ""
+	isRebalance := auction.Move && auction.To != ""
 	if isRebalance || auction.Spare {
 		return false
 	}

@@ -27,7 +27,7 @@ func (au *Auctioneer) AskToMove(key record.SlotKey, request world.Rebalancing, n
 }
 
 // MoveResult reports whether a move requested with [Auctioneer.AskToMove] has finished. The refusal explains why the task
-// did not move, and is "" if the task has been reassigned.
+// did not move, and is "" if the task has been reassigned, or is being stopped for that.
 func (au *Auctioneer) MoveResult(key record.SlotKey, epoch uint64, now time.Time) (finished bool, refusal string) {
 	assignment := au.index.Slot(key)
 	if assignment != nil && assignment.Epoch() > epoch {
@@ -82,7 +82,8 @@ func restrictToTarget(w *world.World, auction action.Auction, all []bidding.Cand
 // endRebalancing records the result of an auction that tried to move a running task to a chosen node. The move is
 // optional, so it is retried only if the node's refusal ends before the request expires.
 func (au *Auctioneer) endRebalancing(auction action.Auction, result bidding.Result, now time.Time) {
-	memory := au.writableMemory(auctionSlotKey(auction, auction.Slots[0]))
+	key := auctionSlotKey(auction, auction.Slots[0])
+	memory := au.writableMemory(key)
 	request := &memory.Rebalancing
 	expiry := request.Until
 
@@ -91,10 +92,17 @@ func (au *Auctioneer) endRebalancing(auction action.Auction, result bidding.Resu
 	request.Refusal = ""
 
 	for _, unplaced := range result.Unplaced {
+		if unplaced.Refused(bidding.CodeAfterStop) {
+			au.noteFailedMove(key, auction.Reason, unplaced, now)
+			return // the move has begun with the stop of the single worker
+		}
 		request.Refusal = refusalMessageOf(auction.To, unplaced)
 
-		// Reopen the request for a retry.
+		// Reopen the request for a retry. It does not expire while the target pulls a single worker's image.
 		retryAt := now.Add(unplaced.After)
+		if unplaced.Refused(bidding.CodePreparing) {
+			expiry = retryAt.Add(RebalanceWait)
+		}
 		if unplaced.Retry == bidding.RetryAfter && retryAt.Before(expiry) {
 			request.Until = expiry
 			memory.MoveRetryAt = retryAt

@@ -13,7 +13,8 @@ import (
 
 // A slot that must never run twice is released before it is moved. A node that would take the slot refuses while its
 // owner serves it (after_stop). The coordinator then asks the owner to release the slot. The owner stops the task and,
-// when it is gone, writes so. Then the slot is unserved and is auctioned like any other.
+// when it is gone, writes so. Then the slot is unserved and is auctioned like any other. A single worker is offered to the
+// waiting node first.
 //
 // If the owner does not answer, other nodes relay the request, since only the link to it may be broken. If the request is
 // lost all the same, the next auction repeats it.
@@ -58,6 +59,28 @@ func (au *Auctioneer) releaseRequests(auction action.Auction, result bidding.Res
 		})
 	}
 	return requests
+}
+
+// nodeAwaitingStop returns the node that will accept the slot once its task has stopped, or "".
+func nodeAwaitingStop(unplaced bidding.UnplacedSlot) api.NodeID {
+	for _, response := range unplaced.Refusals {
+		if response.Refusal.Code == bidding.CodeAfterStop {
+			return response.Node
+		}
+	}
+	return ""
+}
+
+// releaseFlow returns the flow that sends the requests, or nil if there are none.
+func (au *Auctioneer) releaseFlow(requests []action.Release) *flow.Flow {
+	if len(requests) == 0 {
+		return nil
+	}
+	return au.flows.add(func(f *flow.Flow) {
+		for _, request := range requests {
+			au.askRelease(f, request)
+		}
+	})
 }
 
 // askRelease asks the owner of a slot to stop its task and release the slot. If the owner does not respond, other nodes

@@ -29,9 +29,14 @@ func (au *Auctioneer) EndAuction(auction action.Auction, auctionID string, resul
 	au.markAuctionDone(auction.Job)
 	au.retireUncertainEpochs(auction, result)
 
+	if auction.To != "" && !auction.Move {
+		// If the node has refused the worker that was stopped for it, an open auction follows at once.
+		au.writableMemory(auctionSlotKey(auction, auction.Slots[0])).Release.To = ""
+		return nil
+	}
 	if auction.To != "" {
 		au.endRebalancing(auction, result, now)
-		return nil
+		return au.releaseFlow(releases)
 	}
 	if auction.Spare {
 		// A spare is needed only until the task's node returns or counts as dead, or an update ends. So a spare that found no node is
@@ -48,22 +53,14 @@ func (au *Auctioneer) EndAuction(auction action.Auction, auctionID string, resul
 			}
 
 			key := auctionSlotKey(auction, unplaced.Slot)
-			au.noteFailedMove(key, withRelevantRefusals(job, unplaced), now)
+			au.noteFailedMove(key, auction.Reason, withRelevantRefusals(job, unplaced), now)
 		}
 	} else {
 		au.retryUnplaced(auction, auctionID, result, now)
 		au.pauseForRival(job, result, now)
 	}
 	au.noteExpectedCapacity(job, result.Unplaced, now)
-
-	if len(releases) == 0 {
-		return nil
-	}
-	return au.flows.add(func(f *flow.Flow) {
-		for _, release := range releases {
-			au.askRelease(f, release)
-		}
-	})
+	return au.releaseFlow(releases)
 }
 
 // retireUncertainEpochs remembers the attempt numbers (epochs) that an auction handed out but that no local record shows.
@@ -285,7 +282,7 @@ const firstMoveBackoffStep = 3
 const maxMoveBackoff = time.Minute
 
 // noteFailedMove records that an auction could not move or replace a running task, and schedules the next try.
-func (au *Auctioneer) noteFailedMove(key record.SlotKey, unplaced bidding.UnplacedSlot, now time.Time) {
+func (au *Auctioneer) noteFailedMove(key record.SlotKey, why string, unplaced bidding.UnplacedSlot, now time.Time) {
 	memory := au.writableMemory(key)
 	defaultDelay := bidding.Backoff(firstMoveBackoffStep, au.cfg.Random())
 	memory.MoveRetryAt = now.Add(defaultDelay)
@@ -300,7 +297,10 @@ func (au *Auctioneer) noteFailedMove(key record.SlotKey, unplaced bidding.Unplac
 	awaitsStop := unplaced.Refused(bidding.CodeAfterStop)
 	if awaitsStop {
 		memory.BlockedMove = world.BlockedMove{}
-		memory.Release = world.ReleaseRequest{Epoch: assignment.Epoch(), Until: memory.MoveRetryAt}
+		memory.Release = world.ReleaseRequest{Epoch: assignment.Epoch(), Until: memory.MoveRetryAt, Reason: why}
+		if world.RunsAlone(&job.Spec, assignment) {
+			memory.Release.To = nodeAwaitingStop(unplaced)
+		}
 	}
 
 	// The same applies if a node will accept the slot once it has pulled the image.
@@ -338,6 +338,7 @@ func (au *Auctioneer) backOffMove(
 	if earlierTries > 0 || !mayPass {
 		hint := whyNotPreempting(au.view(now), job, assignment)
 		memory.BlockedMove.Why = reason.Join(unplaced.Why, hint.String())
+		memory.BlockedMove.LacksImage = unplaced.Refused(bidding.CodeNotPrepared)
 	}
 
 	backoff := bidding.Backoff(firstMoveBackoffStep+earlierTries, au.cfg.Random())

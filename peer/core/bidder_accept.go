@@ -92,6 +92,9 @@ func (bd *Bidder) inspectOffer(
 	key := offer.key
 	view := bd.slotView(w, offer.job, key, jobRecord)
 	view.DataElsewhere = bd.dataRefusalForAward(w, key, lostVolumes)
+	if stopsWorkerFirst(w, offer.job, key, offer.slot) {
+		view.Job.Update.Order = api.StopFirst
+	}
 
 	sequenceKey := bidding.SeqKey{
 		Auctioneer:  offer.auctioneer,
@@ -111,6 +114,13 @@ func (bd *Bidder) inspectOffer(
 		bd.faults.Standing(&view)
 	}
 	return &view
+}
+
+// stopsWorkerFirst reports whether an awarded slot has a single worker that must exit first. A repair does not wait until the winner too
+// has lost the worker's node. The job may be nil.
+func stopsWorkerFirst(w *world.World, job *record.Job, key record.SlotKey, slot bidding.AwardSlot) bool {
+	isRepair := reason.Kind(slot.ReasonCode).PresumesOwnerLost()
+	return job != nil && !isRepair && w.StopsWorkerFirst(job, w.AssignmentOf(key))
 }
 
 // decideOffer decides whether to accept an offered slot, based on this node's current resources.

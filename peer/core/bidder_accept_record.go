@@ -71,6 +71,12 @@ func notePredecessor(w *world.World, job *record.Job, assignment, previous *reco
 		assignment.Evicted = w.ShouldLeaveNode(job, assignment.Key, w.Node(old.Node))
 	}
 
+	if w.WasStoppedToMove(job, previous) && previous.Owner() != assignment.Owner() {
+		assignment.StoppedToMove = true
+		assignment.Move.From = previous.Owner()
+		assignment.Evicted = w.ShouldLeaveNode(job, assignment.Key, w.Node(previous.Owner()))
+	}
+
 	assignment.Restores = previous.Restores
 	isPlanned := w.Condition(job, previous.Key) == world.Served && !assignment.AuctionKind.IsSpare()
 	if isPlanned {

@@ -67,6 +67,7 @@ func TestGuestMakesRoom(t *testing.T) {
 		vpn, app := api.NewJob(), api.NewJob()
 		vpn.Name, vpn.Driver = "vpn", "fake"
 		app.Name, app.Driver, app.NetworkMode = "app", "fake", network
+		app.Update.Order = api.StartFirst
 		if network == "host" {
 			app.NetworkMode, app.HostNamespaces = "", []string{"network"}
 		}

@@ -111,7 +111,7 @@ func appendSlotRecipients(ids []api.NodeID, c *Core, assignment *record.Assignme
 	if assignment.OldInstance != nil {
 		ids = append(ids, assignment.OldInstance.Node) // its instance is being replaced
 	}
-	return ids
+	return append(ids, assignment.MovedFrom()) // that node may have to take the task back
 }
 
 // SendDelay returns how long the caller may hold back new records in order to send them as a batch. Only the records of

@@ -35,6 +35,7 @@ type Departure struct {
 	forced        bool      // the node does not wait for its tasks to move
 	leavingSince  time.Time // the time of the first tick since the node began to leave
 	awaitsVolumes bool      // the node stays for data that jobs need on it, or that are migrating to it
+	awaitsWorker  bool      // a single worker returns if it fails on its new node
 }
 
 // Leave makes the node give up its tasks in order to leave the cluster. With force it does not wait until they run
@@ -63,7 +64,7 @@ func (d *Departure) ReadyToDepart() bool {
 
 	// Data that jobs need must not leave with the node. Only a tick checks for such data, so wait for at least one.
 	awaitsTick := d.leavingSince.IsZero()
-	if awaitsTick || d.awaitsVolumes {
+	if awaitsTick || d.awaitsVolumes || d.awaitsWorker {
 		return false
 	}
 
@@ -80,7 +81,7 @@ func (d *Departure) abandonsTasks(now time.Time) bool {
 }
 
 // noteLeaving records whether a leaving node must wait, because it holds or is receiving data that a job needs. That data
-// would otherwise leave the cluster with the node.
+// would otherwise leave the cluster with the node. It also waits for a worker that may return.
 func (d *Departure) noteLeaving(w *world.World) {
 	if !d.phase.leaving {
 		d.leavingSince = time.Time{}
@@ -90,6 +91,8 @@ func (d *Departure) noteLeaving(w *world.World) {
 	if d.leavingSince.IsZero() {
 		d.leavingSince = w.Now
 	}
+
+	d.awaitsWorker = w.MayGetWorkerBack(d.cfg.ID)
 
 	mayReceiveData := w.Now.Sub(d.leavingSince) < senderWait && d.expectsVolume(w)
 	d.awaitsVolumes = d.holdsNeededData(w) || mayReceiveData

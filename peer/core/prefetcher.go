@@ -170,7 +170,7 @@ func pullJobImage(f *flow.Flow, job *record.Job) error {
 // requiresStop reports whether starting the awarded slot on this node would first require stopping a running instance,
 // here or on another node.
 func (pf *Prefetcher) requiresStop(w *world.World, job *record.Job, key record.SlotKey, awarded bidding.AwardSlot) bool {
-	if job.Spec.StopFirst() {
+	if job.Spec.StopFirst() || stopsWorkerFirst(w, job, key, awarded) {
 		return pf.runsElsewhere(w, key) || pf.hasContainerToReplace(job, key)
 	}
 

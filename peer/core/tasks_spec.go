@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -119,6 +120,9 @@ func mayReuseContainer(job *record.Job, assignment *record.Assignment) bool {
 	}
 	if job.Lifecycle().Batch || assignment.Failures > 0 {
 		return false
+	}
+	if assignment.StopFirst && assignment.AnonymousVolumes == "" && world.RunsAlone(&job.Spec, assignment) {
+		return false // a single worker is replaced like any task without data
 	}
 	return len(job.Spec.CopiesRead(assignment.Key.Slot)) == 0
 }

@@ -98,7 +98,7 @@ func (t *Trial) describeStart(w *world.World, placed bidding.Placed) *reason.Rea
 	}
 
 	task := w.AssignmentOf(t.job.Slot(placed.Slot))
-	stopsFirst := placed.StopFirst || t.job.Spec.StopFirst()
+	stopsFirst := placed.StopFirst || w.StopsFirst(t.job, task)
 	if task == nil || !stopsFirst || !slices.Contains(t.moved, placed.Slot) {
 		return nil
 	}

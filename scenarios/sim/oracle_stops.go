@@ -68,6 +68,9 @@ func (s *Sim) checkReplaced(c *runtime.Container) {
 		if rec := o.agent.core.Table.Slot(j.Slot(c.Labels.Slot)); rec != nil && rec.StopFirst {
 			return // there is no room for both
 		}
+		if j.Spec.MaxTasks() == 1 && len(c.Listens) == 0 {
+			return // a single worker stops first
+		}
 	}
 	if wanted {
 		s.violate("gap", "%s was stopped, and no other copy serves its slot", c.Labels.Task())

@@ -26,7 +26,7 @@ services:
 func TestFollowedLogsRepeatNothingInADeploy(t *testing.T) {
 	for tail, want := range map[int]string{-1: "app:1 app:2 app:3", 0: "app:2 app:3"} {
 		t.Run(fmt.Sprint(tail), func(t *testing.T) {
-			withReleases(t, 2, loneWeb, func(t *testing.T, r *releaseRig) {
+			withReleases(t, 2, loneWeb+"    deploy: {update_config: {order: start-first}}", func(t *testing.T, r *releaseRig) {
 				r.Play(func(s runtime.Spec) fake.Behaviour {
 					return fake.Behaviour{
 						StartTakes: 2 * time.Second, Output: []string{s.Image}, Ends: s.Image == "app:bad", RunFor: time.Second, ExitCode: 1,

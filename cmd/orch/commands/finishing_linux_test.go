@@ -22,7 +22,7 @@ func withSlowStop(t *testing.T, bug planted.Bug, flags string, test func(*operat
 		o.Play(func(s runtime.Spec) fake.Behaviour {
 			return fake.Behaviour{StopTakes: 8 * time.Minute, Network: s.Labels.Task().String()}
 		})
-		o.orch("run --name worker --stop-timeout 10m --update-monitor 1s --reserve-cpu .1 "+flags+" v1", exit.Done)
+		o.orch("run --name worker --stop-timeout 10m --update-monitor 1s --update-order start-first --reserve-cpu .1 "+flags+" v1", exit.Done)
 		test(o)
 	})
 }

@@ -18,7 +18,7 @@ type Auction struct {
 	Spare       bool   // a Move away from silent nodes, which keep their tasks if they return
 	LastGood    bool   // a Spare in the previous version of the job
 
-	To api.NodeID // the node that a rebalance has chosen for the slot; "" in any other auction
+	To api.NodeID // the node that a rebalance has chosen for the slot, or for which its single worker has stopped; "" in any other auction
 }
 
 func (a Auction) String() string {

@@ -47,13 +47,14 @@ func (x *Index) updateSlotCounts(job string, old, next *record.Assignment) {
 	recount(&x.madeRoom, func(task *record.Assignment) bool { return task.Move.For != "" || task.FailedMoves.Move.For != "" })
 }
 
-// nodesOf returns the owner of a slot and the node of its old instance. Either may be empty.
+// nodesOf returns the owner of a slot and the node of its old instance or of a worker that may return. Either may be empty.
 func nodesOf(task *record.Assignment) (nodes [2]api.NodeID) {
 	if task == nil {
 		return nodes
 	}
 
 	nodes[0] = task.Owner()
+	nodes[1] = task.MovedFrom()
 	if task.OldInstance != nil {
 		nodes[1] = task.OldInstance.Node
 	}

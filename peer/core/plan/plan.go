@@ -78,7 +78,7 @@ func mostUrgentAuction(w *world.World, job *record.Job, slots *tally) *action.Au
 		return lastGoodAuction(job, slots.lastGood)
 	}
 	if unserved := slotsForNextAuction(w, job, slots.unserved); len(unserved) > 0 {
-		return newAuction(job, unserved, whyUnserved(w, job, unserved))
+		return unservedAuction(w, job, unserved)
 	}
 	if len(slots.spare) > 0 {
 		return spareAuction(w, job, slots.spare)
@@ -99,6 +99,22 @@ func newAuction(job *record.Job, slots []int, why string) *action.Auction {
 		Slots:       sameVersionSlots(job, slots),
 		Reason:      why,
 	}
+}
+
+// unservedAuction returns an auction for tasks without a node. A single worker that was stopped for a node goes to that node.
+func unservedAuction(w *world.World, job *record.Job, slots []int) *action.Auction {
+	auction := newAuction(job, slots, whyUnserved(w, job, slots))
+	task := w.AssignmentOf(job.Slot(slots[0]))
+	if task == nil || len(slots) > 1 {
+		return auction
+	}
+
+	release := w.SlotMemoryOf(task.Key).Release
+	if release.To != "" && release.Epoch == task.Epoch() && task.State == api.Stopped {
+		auction.To = release.To
+		auction.Reason = release.Reason
+	}
+	return auction
 }
 
 // replacementAuction returns an auction for the next tasks that have to be replaced for the given cause, or nil if none

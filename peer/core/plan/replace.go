@@ -49,6 +49,9 @@ func replacementOf(w *world.World, job *record.Job, task *record.Assignment) rep
 	if leftBehind || w.WhyDriverLost(job, task) != nil {
 		return replacement{task: task, cause: world.CauseRepair, why: why}
 	}
+	if task.FailedMoves.PausesEviction(w.Now) {
+		return replacement{}
+	}
 	return replacement{task: task, cause: world.CauseEviction, why: why}
 }
 
@@ -69,10 +72,14 @@ func MoveCanWait(w *world.World, job *record.Job, task *record.Assignment) bool 
 }
 
 // IsMonitoredMove reports whether the slot's next attempt has to pass the checks of an update although its version
-// stays the same. That is so if a good instance has to leave its node, and can keep serving meanwhile.
+// stays the same. That is so if a good instance has to leave its node, and can keep serving meanwhile or start there again.
 func IsMonitoredMove(w *world.World, job *record.Job, task *record.Assignment) bool {
 	if task == nil || !task.IsUpToDate(job) || job.VersionForSlot(task.Key.Slot).Spec.StopFirst() {
 		return false
+	}
+
+	if w.WasStoppedToMove(job, task) {
+		return true
 	}
 
 	// After a failed move, the next node is on trial too.

@@ -52,6 +52,9 @@ func tallyOf(w *world.World, job *record.Job) tally {
 			tallyUnserved(w, &slots, job, key)
 		case world.Served:
 			tallyServed(w, &slots, job, task)
+			if attempt := failedPull(w, job, task); attempt != nil {
+				slots.failedUpdates = append(slots.failedUpdates, attempt)
+			}
 		}
 	}
 
@@ -60,7 +63,7 @@ func tallyOf(w *world.World, job *record.Job) tally {
 		failed = withoutLoneNode(failed)
 	}
 	slots.failing += len(failed)
-	slots.failedUpdates = onlyUpdates(failed)
+	slots.failedUpdates = append(slots.failedUpdates, onlyUpdates(failed)...)
 	return slots
 }
 
@@ -177,7 +180,7 @@ func earliestAuctionTime(w *world.World, job *record.Job, task *record.Assignmen
 	earliest := laterOf(vacancy.RetryAt, vacancy.AwaitRecordUntil)
 
 	failed := task != nil && task.State == api.Failed && task.Failures > 0
-	if !failed || changedSince(w, job, task) {
+	if !failed || changedSince(w, job, task) || w.ReturnHolder(job, task) != nil {
 		return earliest
 	}
 

@@ -118,5 +118,5 @@ func updateNeedsCapacity(w *world.World, job *record.Job, task *record.Assignmen
 
 	next := &job.VersionForSlot(task.Key.Slot).Spec
 	grows := !next.Resources.Fits(job.SpecOfTask(task).Resources)
-	return !next.StopFirst() || grows || w.WhyMove(job, task) != nil
+	return !w.StopsFirst(job.VersionForSlot(task.Key.Slot), task) || grows || w.WhyMove(job, task) != nil
 }

@@ -9,6 +9,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
+// failuresToStart is how often a new task that never starts has to fail before its job is rolled back.
+const failuresToStart = 2
+
 // planRollback returns the action that restores the job's previous version, or nil if no rollback is due. A job is rolled
 // back when more new tasks have failed than it tolerates.
 func planRollback(w *world.World, job *record.Job, slots tally) *action.RollBack {
@@ -25,7 +28,7 @@ func planRollback(w *world.World, job *record.Job, slots tally) *action.RollBack
 	previousWorksElsewhere := previousStillWorks(w, job)
 	for _, task := range slots.failedUpdates {
 		// If the task never started, wait for a second failure: the first may be the fault of its node.
-		if task.StartedAt.IsZero() && task.Failures < 2 {
+		if task.StartedAt.IsZero() && task.Failures < failuresToStart {
 			continue
 		}
 
@@ -37,6 +40,17 @@ func planRollback(w *world.World, job *record.Job, slots tally) *action.RollBack
 		}
 	}
 	return nil
+}
+
+// failedPull returns a stand-in for the failed attempt of a single worker's update whose image no node can pull, or nil. There is no real
+// attempt, because a node accepts a worker only once it has the image.
+func failedPull(w *world.World, job *record.Job, task *record.Assignment) *record.Assignment {
+	blocked := w.SlotMemoryOf(task.Key).BlockedMove
+	lacksImage := blocked.LacksImage && blocked.Epoch == task.Epoch() && blocked.Hash == job.Hash
+	if !lacksImage || task.IsUpToDate(job) || !world.RunsAlone(&job.Spec, task) {
+		return nil
+	}
+	return &record.Assignment{Key: task.Key, Failures: failuresToStart, ReplacedHash: task.LastGood(), Reason: blocked.Why}
 }
 
 // previousStillWorks reports whether a healthy task still runs the job's previous version, which shows that a rollback

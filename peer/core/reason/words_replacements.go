@@ -8,6 +8,7 @@ const (
 	WaitsForBatchTask  Code = "waiting for %s, which is starting or stopping"
 	SiblingOverdue     Code = "%s has to be ready first, and is not (see orch explain %[1]s)"
 	ReplacementFailed  Code = "its replacement failed on %s: %s"
+	WorkedOn           Code = "it worked on %s before its move failed"
 	OutlastsOtherTasks Code = "stops when all other tasks have left %s"
 )
 

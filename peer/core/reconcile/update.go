@@ -6,8 +6,10 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -101,7 +103,7 @@ func (s *State) whyStartTimedOut(attempt *record.Assignment, container *action.C
 		return nil
 	}
 
-	hasHealthCheck := container.Health != ""
+	hasHealthCheck := container.Health != "" || attempt.Health != "" // an exited container has no health
 	if hasHealthCheck && attempt.HealthyAt.IsZero() {
 		return reason.New(reason.HealthTimeout, attempt.HealthReport)
 	}
@@ -109,6 +111,35 @@ func (s *State) whyStartTimedOut(attempt *record.Assignment, container *action.C
 		return reason.New(reason.UpdateLacksNetwork) // the task may well be listening
 	}
 	return whyPortTimedOut(attempt, spec)
+}
+
+// endLateStart returns the action for a task that has missed its start timeout. A single worker fails only after its exit, because the
+// failure lets its previous version start.
+func (s *State) endLateStart(attempt *record.Assignment, container *action.Container, why *reason.Reason) action.Action {
+	if container.State != runtime.Exited && s.replacesWorker(attempt) {
+		return s.stopAction(container, why)
+	}
+
+	report := runningReport(attempt.Key, attempt, container)
+	report.State = api.Failed
+	report.Failed = true
+	report.FailedStart = container.StartedAt
+	report.Reason = why.String()
+	return report
+}
+
+// whyStoppedAsLate returns a failure reason if [State.endLateStart] has stopped the exited container, or nil.
+func (s *State) whyStoppedAsLate(attempt *record.Assignment, container *action.Container) *reason.Reason {
+	if attempt.State != api.Running || !s.replacesWorker(attempt) || !s.exitedAfterStopRequest(container) {
+		return nil
+	}
+	return s.whyStartTimedOut(attempt, container)
+}
+
+// replacesWorker reports whether the attempt may have stopped a single worker. The new instance's own ports do not tell.
+func (s *State) replacesWorker(attempt *record.Assignment) bool {
+	spec := &s.Jobs.Get(attempt.Key.Job).Spec
+	return attempt.OldInstance == nil && world.RunsAlone(spec, nil) && s.Bug != planted.FailsRunningWorkers
 }
 
 // isUpdateOrMove reports whether the attempt replaces a task because of a new template or a move.

@@ -57,3 +57,18 @@ func (a *Assignment) IsKnownToListen() bool {
 	oldListens := a.OldInstance != nil && a.OldInstance.OpenPorts != ""
 	return a.OpenPorts != "" || oldListens || a.Restores == ReadyWhenListening
 }
+
+// MovedFrom returns the node on which a single worker was stopped for this attempt. It returns "" once the move has proven itself, and
+// for a move during which the old instance keeps running.
+func (a *Assignment) MovedFrom() api.NodeID {
+	if !a.OnRebalanceTrial() || !a.StoppedToMove {
+		return ""
+	}
+	return a.Move.From
+}
+
+// FailedAfterMove reports whether the attempt is a moved single worker that has failed or exited during its trial.
+func (a *Assignment) FailedAfterMove() bool {
+	hasExited := a.State == api.Stopped && a.ExitCode != nil
+	return a.MovedFrom() != "" && (a.State == api.Failed || hasExited)
+}

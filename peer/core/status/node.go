@@ -109,7 +109,7 @@ func OfNode(w *world.World, node *world.Node) api.NodeStatus {
 
 // isDrained reports whether a draining or leaving node has no tasks and no volumes left to move.
 func isDrained(w *world.World, node *world.Node) bool {
-	if node.Tasks != 0 {
+	if node.Tasks != 0 || w.MayGetWorkerBack(node.ID) {
 		return false
 	}
 

@@ -107,6 +107,9 @@ func whyNotMoved(w *world.World, job *record.Job, key record.SlotKey, assignment
 	if lastTry.Why != "" && stayStillApplies(w, job, assignment, lastTry) {
 		return reason.New(reason.CannotMove, reason.Join(lastTry.Why, w.DescribeRoom(room).String()))
 	}
+	if failed := assignment.FailedMoves; failed.EvictionError != "" && w.WhyMove(job, assignment) != nil {
+		return reason.New(reason.CannotMove, reason.New(reason.ReplacementFailed, w.NameOf(failed.Node), failed.EvictionError))
+	}
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
@@ -259,7 +260,7 @@ func (w *World) preferredNodeOfSlot(job *record.Job, key record.SlotKey) *Holder
 	if task == nil || job.Lifecycle().Batch {
 		return nil
 	}
-	if holder := oldInstanceHolder(w, job, task); holder != nil {
+	if holder := cmp.Or(oldInstanceHolder(w, job, task), w.ReturnHolder(job, task)); holder != nil {
 		return holder
 	}
 
@@ -355,6 +356,9 @@ func whyNodesSkipped(w *World, job *record.Job, key record.SlotKey) *reason.Reas
 	}
 	if w.Holders(job, key) == nil && w.AssignmentOf(key).OldInstanceStillRuns(job) {
 		return reason.New(reason.LacksInstance)
+	}
+	if task := w.AssignmentOf(key); task != nil && w.ReturnHolder(job, task) != nil {
+		return w.ReturnHolder(job, task).Why
 	}
 	if w.ReplicasOf(key) != nil {
 		return reason.New(reason.NotPrimary)

@@ -109,6 +109,7 @@ type BlockedMove struct {
 	Tries       int    // how many auctions in a row failed
 	Preparation string // what a node that will take the slot has to do first; Why is empty then
 
+	LacksImage     bool // Why says that a node has failed to pull the image
 	AwaitsCapacity bool // Preparation says that capacity is expected, so no other slot is tried meanwhile
 }
 
@@ -117,4 +118,8 @@ type BlockedMove struct {
 type ReleaseRequest struct {
 	Epoch uint64    // the epoch of the attempt that is to stop
 	Until time.Time // when the request counts as lost
+
+	// The next auction offers a single worker only to the node that has won it and has its image.
+	To     api.NodeID // "" for any other task, and once that node has refused
+	Reason string     // of the auction that the node has won
 }

@@ -23,7 +23,7 @@ type Rebalancing struct {
 }
 
 // WhyCannotRebalance returns a reason if a rebalance must not move the task, or nil. Rebalancing is optional, so it
-// moves only tasks that can briefly run twice and that leave no data behind.
+// moves only single workers and tasks that can briefly run twice, and only if they leave no data behind.
 func (w *World) WhyCannotRebalance(job *record.Job, task *record.Assignment) *reason.Reason {
 	if job.Lifecycle().Batch {
 		return reason.New(reason.StaysBatch)

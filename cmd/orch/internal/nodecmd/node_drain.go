@@ -21,7 +21,8 @@ func newDrainCommand(env *console.Env) *cobra.Command {
 		Use:   "drain NODE...|self",
 		Short: "Move all tasks off nodes and stop scheduling on them",
 		Long: `Move all tasks to other nodes and wait until they have moved. A task without volumes starts on
-its new node and is monitored, as in an update, before the old instance stops. Tasks of global
+its new node and is monitored, as in an update, before the old instance stops. A service with one
+replica and no ports or domains stops first, and returns if it fails on its new node. Tasks of global
 jobs stop last. Drained nodes accept no tasks until you run orch node resume, even after a restart.
 
 A task that no other node can run stays in place and is reported. With --force, it is stopped

@@ -57,7 +57,7 @@ func (e *evacuation) note(left []api.Task, now time.Time) {
 
 // isMonitored reports whether a task's replacement works, and only has to keep doing so.
 func isMonitored(task api.Task) bool {
-	return isWorking(task) && task.Unproven && task.Serving != nil
+	return isWorking(task) && task.Unproven
 }
 
 // isWorking reports whether a task runs, and has passed its health check if it has one.
