@@ -348,7 +348,7 @@ var keys = []key{
 	honoured("services.deploy.update_config.failure_action", "`rollback` by default"),
 	honoured("services.deploy.update_config.max_failure_ratio", ""),
 	honoured("services.deploy.update_config.order",
-		"`start-first` by default. The old task stops first if both tasks would write to the same data, share another service's network, or use the host network of the same node"),
+		"`start-first` by default, except for a service with one replica that has no domain and listens on no port. The old task also stops first if both tasks would write to the same data, share another service's network, or use the host network of the same node"),
 	ignored("services.deploy.update_config.delay", "the next task is replaced once the new task has run for the monitor period"),
 	ignored("services.deploy.rollback_config", "a rollback works like an update: set update_config"),
 

@@ -85,6 +85,9 @@ func (s *State) startOrReportExit(key record.SlotKey, attempt *record.Assignment
 	if container == nil {
 		return s.reconcileNoContainer(key, attempt)
 	}
+	if why := s.whyStoppedAsLate(attempt, container); why != nil {
+		return []action.Action{s.endLateStart(attempt, container, why)}
+	}
 	return s.reconcileExited(key, attempt, container)
 }
 
@@ -276,11 +279,7 @@ func (s *State) reconcileRunning(key record.SlotKey, attempt *record.Assignment,
 		return []action.Action{s.stopAction(container, why)}
 	}
 	if why := s.whyStartTimedOut(attempt, container); why != nil {
-		report.State = api.Failed
-		report.Failed = true
-		report.FailedStart = container.StartedAt
-		report.Reason = why.String()
-		return []action.Action{report}
+		return []action.Action{s.endLateStart(attempt, container, why)}
 	}
 
 	// If the monitoring period has ended since the last listing, list again to confirm that the container still runs.

@@ -178,8 +178,11 @@ func mustExitFirst(w *World, job *record.Job, task *record.Assignment) bool {
 
 	// A task that may rely on being the only instance waits if it was stopped or scaled away, and is now wanted again. An unreachable
 	// node finishes the stop by itself, so its failover delay does not apply.
-	mayRelyOnBeingAlone := job.Spec.Frozen() || isSingleWorker(&job.Spec)
-	return mayRelyOnBeingAlone && task.ReasonKind == reason.KindNotWanted && w.Node(task.Owner()).Up()
+	if task.ReasonKind == reason.KindNotWanted {
+		mayRelyOnBeingAlone := job.Spec.Frozen() || isSingleWorker(&job.Spec)
+		return mayRelyOnBeingAlone && w.Node(task.Owner()).Up()
+	}
+	return w.StopsWorkerFirst(job, task)
 }
 
 // conditionAtMostOnce implements [World.Condition] for a task that must never start twice. The task gets another node

@@ -213,7 +213,7 @@ func (w *World) IsInBackoff(job *record.Job, key record.SlotKey) bool {
 	if task == nil || task.State != api.Failed {
 		return false
 	}
-	if !task.IsUpToDate(job) {
+	if !task.IsUpToDate(job) || w.ReturnHolder(job, task) != nil {
 		return false
 	}
 

@@ -67,7 +67,8 @@ Only then is the next task replaced. If the new task fails, or is not ready with
 --start-timeout, the job rolls back automatically and the exit code is 6. Use
 --update-failure-action pause to pause the update instead.
 If both tasks write to the same data or need the same port, the old task stops first, once the
-new image is pulled.
+new image is pulled. So does the task of a service with one replica and no ports or domains,
+unless you set --update-order start-first.
 
 With --canary N, only N tasks are replaced. The others keep their version until you run
 orch promote or orch rollback. Until then, further updates apply only to the canaries.
