@@ -101,7 +101,7 @@ func TestReplacementTakesTheNextFreePlace(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			onSmallNodes(t, 3, func(t *testing.T, o *operator) {
-				o.orch("run --name web --reserve-cpu 1 "+tt.flags+" slow", exit.Done)
+				o.orch("run --name web --update-order start-first --reserve-cpu 1 "+tt.flags+" slow", exit.Done)
 				o.fillWithBatch("short", tt.priority)
 
 				got := o.orch(strings.ReplaceAll(tt.command, "OWNER", o.OwnerOf("web.0").Name), exit.Done)
@@ -141,7 +141,7 @@ func TestReplacementDoesNotWaitInVain(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			onSmallNodes(t, 1, func(t *testing.T, o *operator) {
-				o.orch("run --name web --update-monitor 1s "+tt.flags+" v1", exit.Done)
+				o.orch("run --name web --update-order start-first --update-monitor 1s "+tt.flags+" v1", exit.Done)
 				o.fillWithBatch("endless", 0)
 
 				got := o.orch("update web --image v2 --timeout 20s", exit.Done)
@@ -167,7 +167,7 @@ func TestUpdateWarnsOfTheNodeLimit(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			onSmallNodes(t, 2, func(t *testing.T, o *operator) {
-				o.orch("run --name web --update-monitor 1s "+tt.flags+" v1", exit.Done)
+				o.orch("run --name web --update-order start-first --update-monitor 1s "+tt.flags+" v1", exit.Done)
 
 				got := o.orch("update web --image v2", exit.Done)
 				if strings.Contains(got.Err, "web.0-1 had downtime: the limit per node") != tt.warns {
@@ -246,7 +246,7 @@ func TestReplacementOfTasksThatWereNeverHealthy(t *testing.T) {
 
 func TestReplacementThatCrashesLeavesTheOldTask(t *testing.T) {
 	onSmallNodes(t, 3, func(t *testing.T, o *operator) {
-		o.orch("run --name web v1", exit.Done)
+		o.orch("run --name web --update-order start-first v1", exit.Done)
 		o.orch("update web --image v2", exit.Done)
 		o.runs("web", "v2")
 		owner := o.OwnerOf("web.0")

@@ -84,6 +84,7 @@ func TestWorkerNeverOverlaps(t *testing.T) {
 		{"forced drain", "v1", "node drain --force --timeout 1s FIRST", exit.Done, "", "v1", 0, 1},
 		{"constraint", "v1", "update w --constraint node.hostname!=FIRST", exit.Done, "", "v1", 0, 1},
 		{"crash", "v1", "update w --image crash", exit.Failed, "Rolled back", "v1", 0, 1},
+		{"crash without restarts", "--restart no v1", "update w --image crash", exit.Failed, "Rolled back", "v1", 0, 1},
 		{"start timeout", "--start-timeout 30s v1", "update w --image sick", exit.Failed, "Rolled back", "v1", 0, 1},
 		{"wrong image", "v1", "update w --image typo --pull always", exit.Failed, "no such image", "v1", 1, 1},
 		{"start-first", "--update-order start-first v1", "update w -e A=1", exit.Done, "", "v1", 1, 2},

@@ -55,6 +55,10 @@ func tallyOf(w *world.World, job *record.Job) tally {
 			if attempt := failedPull(w, job, task); attempt != nil {
 				slots.failedUpdates = append(slots.failedUpdates, attempt)
 			}
+		case world.WillNotRun:
+			if isFailedWorkerUpdate(job, task) {
+				failed = append(failed, task)
+			}
 		}
 	}
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -40,6 +41,13 @@ func planRollback(w *world.World, job *record.Job, slots tally) *action.RollBack
 		}
 	}
 	return nil
+}
+
+// isFailedWorkerUpdate reports whether the task has failed in the update of a single worker, which may be rolled back. That is due even
+// if the restart policy gives up on the task, because no old instance keeps running.
+func isFailedWorkerUpdate(job *record.Job, task *record.Assignment) bool {
+	failedAlone := task.State == api.Failed && task.ReplacedHash != "" && task.OldInstance == nil
+	return failedAlone && world.RunsAlone(&job.Spec, nil) && job.MayRollBack()
 }
 
 // failedPull returns a stand-in for the failed attempt of a single worker's update whose image no node can pull, or nil. There is no real

@@ -128,8 +128,10 @@ func whyNotUpdated(w *world.World, job *record.Job, key record.SlotKey, assignme
 		}
 	}
 
+	// A command must not report a single worker as blocked just before its wrong image is rolled back.
 	lastTry := w.SlotMemoryOf(key).BlockedMove
-	if lastTry.Why != "" && stayStillApplies(w, job, assignment, lastTry) {
+	awaitsRollback := lastTry.LacksImage && lastTry.Tries == 1 && world.RunsAlone(&job.Spec, assignment)
+	if lastTry.Why != "" && !awaitsRollback && stayStillApplies(w, job, assignment, lastTry) {
 		return reason.New(reason.CannotReplace, lastTry.Why)
 	}
 	return nil

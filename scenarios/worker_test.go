@@ -1,0 +1,33 @@
+package scenarios_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/exitae337/orchestergo/scenarios/lab"
+)
+
+// TestWorkerNeverOverlaps replaces a process that needs a second to stop. By its own log, each instance has to end before the next begins.
+func TestWorkerNeverOverlaps(t *testing.T) {
+	parallel(t)
+	log := filepath.Join(t.TempDir(), "log")
+	ctx, l := startLab(t, 3, lab.Config{})
+	asked := l.Nodes()[0]
+	types := typist(ctx, t, l, asked)
+
+	program := fmt.Sprintf(`trap 'sleep 1; echo end >>%[1]s; exit 0' TERM; echo begin >>%[1]s; while :; do sleep 0.1; done`, log)
+	types(0, "run", "--name", "worker", "--update-monitor", "1s", "--driver", "process", "--", "sh", "-c", program)
+	types(0, "update", "worker", "-e", "VERSION=2")
+	types(0, "restart", "worker")
+	types(0, "node", "drain", taskAt(ctx, t, asked, "worker.0").NodeName)
+	types(0, "rollback", "worker")
+
+	got, err := os.ReadFile(log)
+	must(t, err)
+	if want := strings.Repeat("begin\nend\n", 4) + "begin\n"; string(got) != want {
+		t.Errorf("got the log %q, want %q", got, want)
+	}
+}
