@@ -92,16 +92,16 @@ func TestClusterMoveOutlastsPartition(t *testing.T) {
 	})
 }
 
-// A job that one side of a partition removes is gone from both sides afterwards, even if the other
+// A job that the majority removes is gone from both sides of a partition afterwards, even if the other
 // side changed it meanwhile.
 func TestClusterRemoveDuringPartition(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 5}, func(t *testing.T, c *peertest.Cluster) {
 		c.Submit(c.Nodes[0], peertest.Service("web", 4))
 		c.Submit(c.Nodes[0], peertest.Service("api", 2))
 		left, right := c.CutOff(2)
-		c.Did(left[0].Agent.Remove(t.Context(), "web", api.WriteOptions{}))
-		c.Did(right[0].Agent.Scale(t.Context(), "web", 5, api.WriteOptions{}))
-		c.Did(right[1].Agent.Restart(t.Context(), "web", api.WriteOptions{}))
+		c.Did(right[0].Agent.Remove(t.Context(), "web", api.WriteOptions{}))
+		c.Did(left[0].Agent.Scale(t.Context(), "web", 5, api.WriteOptions{}))
+		c.Did(left[1].Agent.Restart(t.Context(), "web", api.WriteOptions{}))
 		c.Did(right[1].Agent.Scale(t.Context(), "api", 3, api.WriteOptions{}))
 		time.Sleep(10 * time.Second)
 		c.Heal()

@@ -10,6 +10,7 @@
 //   - Before a read or a write, a node compares the topic with both arbiters in one round trip, and merges what it lacks.
 //   - A writer also gets the topic's lock from the first arbiter. It writes to its own table, and then sends the records to both
 //     arbiters, which releases the lock. It waits for disks only afterwards.
+//   - Meanwhile the writer polls other nodes, to learn whether it reaches a majority.
 //   - A reader waits at the first arbiter for the present holder of the lock, so it cannot overtake an acknowledged write.
 //
 // An arbiter never executes a request, so a message that times out cannot cause a write. If an arbiter is late, the node continues
@@ -21,7 +22,7 @@
 //   - sync.go, streams.go: syncs over the network, and limits for incoming frames
 //   - sync_schedule.go: when to sync, and with which peers
 //   - push.go, outbox.go, frames.go: pushes, and writes that wait for the disks of other nodes
-//   - lookup.go, lookup_serve.go, lookup_locks.go: lookups, at the node that asks and at the arbiter
+//   - lookup.go, lookup_serve.go, lookup_locks.go, lookup_majority.go: lookups, at the node that asks and at the arbiter
 //   - store.go, store_format.go, store_scrub.go: the data file
 //   - store_full.go: handling a full disk
 //   - store_read.go, store_salvage.go: reading a data file that is in use or damaged

@@ -46,6 +46,8 @@ type Lookup struct {
 	Disputed  bool // an arbiter ranks the nodes differently
 	Confirmed bool // this node has the records of another node that considers itself an arbiter
 
+	sawMajority bool
+
 	began   time.Time
 	once    sync.Once
 	written []gossip.Record // set before ended is closed
@@ -83,6 +85,13 @@ func (r *Replica) LookUp(topic gossip.Topic, purpose Purpose, wait time.Duration
 	l := &Lookup{began: time.Now(), ended: make(chan struct{})}
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
+
+	// The poll gets some time even if earlier lookups of the request have used it up.
+	poll := make(chan bool, 1)
+	if purpose == Write {
+		go func() { poll <- r.pollMajority(topic, max(wait, replyMargin)) }()
+		defer func() { l.sawMajority = <-poll }()
+	}
 
 	// The next node stands in for an arbiter that is known to be late.
 	var arbiters []peer.ID

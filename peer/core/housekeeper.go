@@ -50,7 +50,9 @@ func (h *housekeeper) expirePins(w *world.World) {
 	}
 
 	h.pinsCheckedAt = w.Now
-	h.volumes.ForgetAnonymous(w)
+	if w.SeesMajority() { // a minority's removal of a job may be undone
+		h.volumes.ForgetAnonymous(w)
+	}
 
 	updates := h.expiryUpdates(w)
 	if len(updates) > pinsAtOnce {

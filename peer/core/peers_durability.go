@@ -14,7 +14,7 @@ const durableDisks = 3
 // DurableDisks returns the number of nodes that must store a write for it to be durable: three, or all members of a smaller
 // cluster.
 func (p *Peers) DurableDisks(now time.Time) int {
-	count := p.countMembers()
+	count := p.CountMembers()
 	if count >= durableDisks {
 		return durableDisks
 	}
@@ -32,8 +32,8 @@ func (p *Peers) DurableDisks(now time.Time) int {
 	return min(count, durableDisks)
 }
 
-// countMembers returns the number of current members in the table.
-func (p *Peers) countMembers() int {
+// CountMembers returns the number of current members in the table.
+func (p *Peers) CountMembers() int {
 	count := 0
 	for _, member := range p.index.Members {
 		if !member.Removed {
@@ -47,7 +47,7 @@ func (p *Peers) countMembers() int {
 // cluster of three, two are enough, so that one node may be down. A node that later takes over the job syncs with all
 // members, so it misses an award only if every node that stored it was removed or lost its disk.
 func (p *Peers) AwardDisks(now time.Time) int {
-	if p.countMembers() == durableDisks {
+	if p.CountMembers() == durableDisks {
 		return durableDisks - 1
 	}
 	return p.DurableDisks(now)

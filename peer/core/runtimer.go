@@ -120,21 +120,23 @@ func (r *runTimer) dueSince(job *record.Job, now time.Time) time.Time {
 	return timer.since
 }
 
-// reapplyLostWrites restores users' changes to scheduled jobs that were lost because a run began at the same time. Each
-// run recreates the job's record, which overwrites any concurrent change.
+// reapplyLostWrites restores users' changes that a new incarnation has overwritten: a scheduled run that began at the same time, or a job
+// that a minority has recreated.
 func (r *runTimer) reapplyLostWrites(now time.Time) {
 	for _, name := range slices.Sorted(maps.Keys(r.index.OverwrittenUserWrites)) {
 		overruled := index.Writable(r.index.Owned, &r.index.OverwrittenUserWrites) // the map is copy-on-write
 		lostWrite := overruled[name]
 		delete(overruled, name)
 
-		run := r.index.Job(name)
-		if run == nil || !run.MissedUserWrite(lostWrite) {
-			continue // another node was faster, or the user has written again
+		// Another node may have been faster, or the user may have written again.
+		winner := r.index.Job(name)
+		switch {
+		case winner == nil:
+		case winner.MissedUserWrite(lostWrite):
+			r.table.put(r.rebaseWrite(lostWrite, winner).Record, now)
+		case lostWrite.Outranks(winner):
+			r.table.put(r.writer.ReinstateJob(lostWrite, winner).Record, now)
 		}
-
-		next := r.rebaseWrite(lostWrite, run)
-		r.table.put(next.Record, now)
 	}
 }
 
@@ -144,7 +146,7 @@ func (r *runTimer) rebaseWrite(lostWrite, run *record.Job) *record.Job {
 	next := *lostWrite
 	next.Stamp = gossip.Stamp{
 		Major:  run.Stamp.Major,
-		Mid:    lostWrite.Stamp.Mid,
+		Mid:    max(lostWrite.Stamp.Mid, run.Stamp.Mid),
 		Minor:  max(run.Version(), lostWrite.Version()) + 1,
 		Writer: record.AutoWriter + string(r.writer),
 	}

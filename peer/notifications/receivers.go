@@ -67,10 +67,9 @@ func (n *Notifier) named(name string) (api.Receiver, error) {
 
 // write stores the record that next returns, if any.
 func (n *Notifier) write(ctx context.Context, next func(*change.Editor, time.Time) (*gossip.Record, error)) error {
-	_, err := n.state.WriteRecord(ctx, "the receiver", func(c *core.Core, now time.Time) (*gossip.Record, error) {
+	return n.state.WriteSetting(ctx, record.ReceiverPrefix, "the receiver", func(c *core.Core, now time.Time) (*gossip.Record, error) {
 		return next(c.Editor(), now)
 	})
-	return err
 }
 
 // AddReceiver adds a receiver, see api.Notifier.

@@ -96,7 +96,10 @@ func (s *Sim) lost(t *gossip.Table) string {
 		if k.destroyed >= k.promised || len(k.on) > 0 && !s.someHealed(k.on) {
 			continue
 		}
-		if ok && k.rec.Removed && !cur.Removed && cur.Stamp.Major == k.rec.Stamp.Major {
+		if ok && s.minorityPrevails(cur, k.rec) {
+			return k.rec.String() + ", which a majority wrote, to a minority's change"
+		}
+		if ok && k.rec.Removed && !cur.Removed && cur.Stamp.Major == k.rec.Stamp.Major && !s.majorityMayPrevail(k.rec) {
 			return k.rec.String() + ", which was acknowledged" // a removal wins
 		}
 		if ok && cur.Stamp.Compare(k.rec.Stamp) >= 0 {

@@ -248,7 +248,9 @@ func (a *agent) tick() {
 		case action.Auction:
 			a.beginAuction(action)
 		case action.Rewrite:
-			a.sim.write(a.host, action.String(), change.Of(action))
+			rewrite := change.Of(action)
+			rewrite.IsAutomatic = true
+			a.sim.write(a.host, action.String(), rewrite)
 		case action.Start:
 			if a.isEarlier(action.Key, action.Epoch) {
 				a.reviving[action.Key] = action.Epoch

@@ -99,6 +99,7 @@ func (s *Sim) write(at *host, what string, change change.Change) {
 	if !at.awake() || a.core.Phase.CheckReady() != nil {
 		return
 	}
+	change.SawMajority = a.reachesMajority()
 	next, err := s.next(a, change)
 	if err != nil || next == nil {
 		return
@@ -107,6 +108,9 @@ func (s *Sim) write(at *host, what string, change change.Change) {
 	if err != nil {
 		s.broken(err.Error())
 		return
+	}
+	if !change.IsAutomatic {
+		s.noteChange(a, next, change.SawMajority)
 	}
 	s.store(at, what, recs[0], recs[1:]...)
 }

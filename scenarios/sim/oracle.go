@@ -65,6 +65,9 @@ type oracle struct {
 	heardFinished map[string]bool // by host and slot: the host has heard that the task has finished
 	unaware       map[string]bool // the attempts that replaced a lost owner before their host heard that
 
+	changes       map[changeID]userChange // the users' changes to jobs
+	majorityWrote map[string]bool         // the keys of the jobs that were changed with a majority
+
 	moves   moveHistory
 	traffic traffic
 
@@ -107,6 +110,9 @@ func newOracle() oracle {
 		ackedBy:     map[string]string{},
 
 		moves: moveHistory{afterChaos: map[string]int{}},
+
+		changes:       map[changeID]userChange{},
+		majorityWrote: map[string]bool{},
 
 		heardFinished: map[string]bool{},
 		unaware:       map[string]bool{},

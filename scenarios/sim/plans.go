@@ -41,6 +41,7 @@ type promises struct {
 	userWins        bool          // what a user wrote last wins over what coordinators write
 	fetchFirst      bool          // no instance stops before a node has fetched the next image
 	lastWriteWins   bool          // the last write to a job wins
+	agentsStayUp    bool          // no agent ends, so a majority's change also wins over a minority's later incarnation
 	oneAttempt      bool          // one node accepts each slot, and starts it once
 	checksMounts    bool          // a task with data starts only if their disk is mounted
 	checksHealth    bool          // tasks have health checks, and only those that work serve their slots

@@ -17,7 +17,8 @@ var _ = register(Script{
 		back := rng.IntN(p.Nodes)
 		p.addWrite(at, back, "submit", "web", 1)
 		p.add(at+3*time.Second, back, "copy", 0)
-		p.addWrite(at+4*time.Second, back, "scale", "web", 2)
+		p.add(at+3100*time.Millisecond, back, "isolate", 20*time.Millisecond) // so that both writes have the same precedence
+		p.addWrite(at+3119*time.Millisecond, back, "scale", "web", 2)
 		p.addWrite(at+4*time.Second, p.other(rng, back), "submit", "freeze", p.Nodes)
 		p.add(at+8*time.Second, back, "isolate", 30*time.Second)
 		p.add(at+9*time.Second, back, "restore", 0)

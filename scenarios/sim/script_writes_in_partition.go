@@ -6,7 +6,7 @@ import (
 )
 
 // This script cuts off a node, and changes a job on both sides, or changes it on one and removes it on the
-// other. When the sides meet, all tasks must follow one of the changes, and a removal must win.
+// other. When the sides meet, all tasks must follow one of the changes, and the majority's removal must win.
 var _ = register(Script{
 	Name: "writes-in-partition",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -27,7 +27,7 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		{Name: "by-generation", Rule: "a task is up to date if it was made from the same template, whatever the generation",
-			Written: hashOfGeneration},
+			Written: hashOfGeneration, Seed: 4},
 		{Name: "remove-loses", Rule: "a removal wins over a write made at the same time", Written: plainRemoval, Seed: 1},
 	},
 })

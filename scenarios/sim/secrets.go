@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -25,7 +26,9 @@ func (s *Sim) setSecret(at *host, what, name string, n int) {
 		r, err = c.Editor().SetSecret(name, record.SealedValue{Version: value, Size: len(value), Sealed: []byte(value)}, now)
 	}
 	if err == nil && r != nil {
-		s.store(at, what, *r)
+		recs := []gossip.Record{*r}
+		c.Table.SetPrecedence(recs, at.agent.reachesMajority())
+		s.store(at, what, recs[0])
 	}
 }
 

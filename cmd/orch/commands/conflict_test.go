@@ -13,7 +13,7 @@ import (
 // These tests change a job on both sides of a partition.
 
 func TestLostChangesAreVoid(t *testing.T) {
-	for _, tt := range []struct{ scales, updates int }{{2, 1}, {6, 2}, {3, 0}, {20, 0}} {
+	for _, tt := range []struct{ scales, updates int }{{2, 1}, {6, 2}, {1, 3}, {3, 0}, {20, 0}} {
 		t.Run(fmt.Sprintf("%d writes against %d", tt.scales, tt.updates), func(t *testing.T) {
 			options := peertest.Options{Nodes: 3, Driver: "docker", OwnOracle: true, Silent: true}
 			peertest.Test(t, options, func(t *testing.T, c *peertest.Cluster) {
@@ -32,17 +32,21 @@ func TestLostChangesAreVoid(t *testing.T) {
 				c.Heal()
 				c.Pass(2 * time.Minute)
 
-				history := runOn(t, majority, "history web -o json").Out
-				if got := strings.Count(history, `"void"`); got != tt.updates {
-					t.Errorf("got %d void versions, want %d:\n%s", got, tt.updates, history)
+				lost := 0
+				if tt.updates > 0 {
+					lost = tt.scales
+				}
+				history := runOn(t, minority, "history web -o json").Out
+				if got := strings.Count(history, `"void"`); got != lost {
+					t.Errorf("got %d void versions, want %d:\n%s", got, lost, history)
 				}
 
-				isReported := func() bool { return strings.Contains(runOn(t, majority, "status -o json").Out, `"change_lost"`) }
+				isReported := func() bool { return strings.Contains(runOn(t, minority, "status -o json").Out, `"change_lost"`) }
 				if got, want := isReported(), tt.updates > 0; got != want {
 					t.Fatalf("got an alert: %t, want %t", got, want)
 				}
 				if tt.updates > 0 {
-					runOn(t, majority, "status --dismiss web")
+					runOn(t, minority, "status --dismiss web")
 					c.Holds("the alert is dismissed", peertest.Is(isReported, false))
 				}
 			})

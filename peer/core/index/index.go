@@ -103,8 +103,8 @@ type Index struct {
 	Removals map[api.NodeID]*record.Removal
 	// Versions has the earlier versions of jobs that this node saw replaced.
 	Versions versions
-	// OverwrittenUserWrites maps a job name to a user's write that was overwritten by a concurrent scheduled run. The core reapplies the write on top
-	// of the run, and deletes the entry.
+	// OverwrittenUserWrites maps a job name to a user's write that a concurrent scheduled run, or a minority's later incarnation, has
+	// overwritten. The core reapplies the write on top.
 	OverwrittenUserWrites map[string]*record.Job
 	self                  api.NodeID // the node whose table this is
 	started               time.Time  // when that node's agent started

@@ -114,8 +114,8 @@ func (x *Index) applyJob(r gossip.Record, _ time.Time) (changed bool, err error)
 			Warn("job.conflict: two nodes changed the job at the same time; one change was discarded")
 	}
 
-	// If a scheduled run has overwritten a user's write, keep that write for the core to reapply.
-	if job.MissedUserWrite(old) {
+	// If a scheduled run or a minority has overwritten a user's write, keep that write for the core to reapply.
+	if job.MissedUserWrite(old) || old.Outranks(job) {
 		overruled := Writable(x.Owned, &x.OverwrittenUserWrites)
 		overruled[name] = old
 	}

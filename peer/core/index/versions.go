@@ -36,7 +36,8 @@ type Version struct {
 
 // add appends a replaced job version to the history.
 func (v *versions) add(old, successor *record.Job) {
-	if old == nil || old.Removed {
+	lostConflict := record.Conflicting(old, successor)
+	if old == nil || old.Removed && !lostConflict {
 		return
 	}
 	if successor.UserStamp() == old.UserStamp() {
@@ -48,7 +49,6 @@ func (v *versions) add(old, successor *record.Job) {
 	trimmed.Previous = nil
 	trimmed.Keys = record.KeysForHistory(old.Keys)
 	trimmed.Seal()
-	lostConflict := record.Conflicting(old, successor)
 	if lostConflict {
 		v.markConflicts(successor)
 	}

@@ -44,6 +44,8 @@ func TestConflicting(t *testing.T) {
 		"the same version, written by two requests":      {keyed(at(7, 2, "a"), "x", "k"), keyed(at(7, 2, "b"), "x", "l"), true},
 		"removed":                                                 {at(7, 2, "a"), removed(at(7, 2, "b")), false},
 		"created after a removal":                                 {removed(at(7, 2, "a")), at(8, 1, "b"), false},
+		"a lower version":                                         {at(7, 4, "a"), at(7, 2, "b"), true},
+		"a removal that is undone":                                {removed(at(7, 2, "a")), at(7, 2, "b"), true},
 		"created twice":                                           {at(7, 1, "a"), at(8, 1, "b"), true},
 		"created twice by one request":                            {keyed(at(7, 1, "a"), "k"), keyed(at(8, 1, "b"), "k"), false},
 		"a new life, made from this version":                      {at(7, 2, "a"), newLife(8, at(7, 2, "a")), false},

@@ -15,6 +15,7 @@
 //
 //	            Major                            Mid                             Minor                Writer
 //	most kinds  incarnation                      removed                         version              boot
+//	Job         incarnation                      precedence, removed             version              boot
 //	Assignment  epoch                            owner                           the owner's writes   boot
 //	Pin         an incarnation plus later moves  incarnation and epoch last run  version              boot
 //	Delivery    incarnation of the receiver                                      version              boot
@@ -31,8 +32,11 @@
 //   - A job with a schedule begins a new incarnation with each run, whose number is the time at which the run was due. If the run missed a
 //     user's write to the previous incarnation, that write is reapplied. Incarnations never decrease, so after a run on a node with a fast
 //     clock, the [Timer] stores the time of the last run.
-//   - A removal wins over every other write to the same incarnation, even over a concurrent one on the other side of a partition. To get
-//     the job back, a user creates it again.
+//   - A user's change raises the record's precedence if more than half of the members responded to its node. Every other write keeps the
+//     precedence, so no number of writes in a minority beats a majority's change that they lack. This applies to jobs and to the kinds
+//     with [Traits.HasPrecedence]. Tokens have none, because a revoked token must stay revoked.
+//   - A minority can still replace a majority's change with a later incarnation. Each node that had the change then writes it again, on top.
+//   - A majority's removal wins over every other write to the same incarnation. A minority's removal loses only to a higher precedence.
 //   - Records are neither ordered nor rejected by their write time. A node with a wrong clock would otherwise overwrite the others, or be
 //     ignored. Only incarnations come from clocks, so a node whose clock is off by more than [MaxClockSkew] creates no jobs, and leaves
 //     scheduled runs to others.

@@ -147,7 +147,7 @@ type DomainSettings struct {
 
 // DomainSettingsKind declares the record with the key "domains".
 var DomainSettingsKind = declare(Kind[string, *DomainSettings]{
-	Traits:   Traits{Prefix: DomainSettingsKey, Subject: func(string) string { return "the domain settings" }},
+	Traits:   Traits{Prefix: DomainSettingsKey, Subject: func(string) string { return "the domain settings" }, HasPrecedence: true},
 	ParseKey: nameIn[string],
 	Decode:   decodeDomainSettings,
 	Restore: func(s *DomainSettings, fresh gossip.Stamp) {

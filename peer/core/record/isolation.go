@@ -31,7 +31,7 @@ func (i *Isolation) IsLimited() bool { return i.IsDefault && !i.Isolated }
 
 // IsolationKind declares the record with the key "isolation".
 var IsolationKind = declare(Kind[string, *Isolation]{
-	Traits:   Traits{Prefix: IsolationKey, Subject: func(string) string { return "the network isolation setting" }},
+	Traits:   Traits{Prefix: IsolationKey, Subject: func(string) string { return "the network isolation setting" }, HasPrecedence: true},
 	ParseKey: nameIn[string],
 	Decode:   decodeIsolation,
 	Restore:  func(i *Isolation, fresh gossip.Stamp) { i.Stamp = fresh },

@@ -103,5 +103,5 @@ func (j *Job) MissedUserWrite(old *Job) bool {
 	if old == nil || !j.writtenBySchedule() {
 		return false
 	}
-	return old.UserStamp().Compare(j.UserStamp()) > 0
+	return old.UserStamp().Compare(j.UserStamp()) > 0 && !j.Outranks(old)
 }

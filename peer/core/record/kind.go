@@ -45,6 +45,8 @@ type Traits struct {
 	SealedPartName string
 	// ResealWhenReady delays re-encrypting the records until the node knows the table.
 	ResealWhenReady bool
+	// HasPrecedence says that a majority's change to a record wins over a minority's, see [SetPrecedence]. Jobs have methods for that.
+	HasPrecedence bool
 	// Transient says that the records are about events in one cluster, so that a restore drops them without a warning.
 	Transient bool
 }

@@ -37,6 +37,7 @@ var ReceiverKind = declare(Kind[string, *Receiver]{
 		Created:         incarnationOf,
 		SealedPartName:  "its URL",
 		ResealWhenReady: true,
+		HasPrecedence:   true,
 	},
 	ParseKey:   nameIn[string],
 	Decode:     decodeReceiver,

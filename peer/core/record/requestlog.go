@@ -7,7 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-const requestLogKey = "request-log"
+// RequestLogKey is the key of the only [RequestLog] in the table.
+const RequestLogKey = "request-log"
 
 // RequestLog is the record of the request log settings. It is never changed in place.
 type RequestLog struct {
@@ -18,7 +19,7 @@ type RequestLog struct {
 
 // RequestLogKind declares the record with the key "request-log".
 var RequestLogKind = declare(Kind[string, *RequestLog]{
-	Traits:   Traits{Prefix: requestLogKey, Subject: func(string) string { return "the request log settings" }},
+	Traits:   Traits{Prefix: RequestLogKey, Subject: func(string) string { return "the request log settings" }, HasPrecedence: true},
 	ParseKey: nameIn[string],
 	Decode:   decodeRequestLog,
 	Restore:  func(l *RequestLog, fresh gossip.Stamp) { l.Stamp = fresh },
@@ -28,7 +29,7 @@ func (l *RequestLog) stamp() *gossip.Stamp { return &l.Stamp }
 
 // Record encodes the settings for the table.
 func (l *RequestLog) Record(now time.Time) (gossip.Record, error) {
-	return Encode(requestLogKey, l, l.Stamp, false, now)
+	return Encode(RequestLogKey, l, l.Stamp, false, now)
 }
 
 // Settings returns the stored settings, or the defaults if the record is nil.

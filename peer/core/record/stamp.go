@@ -7,8 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// RemovedMid is the Mid part of the stamp of a removal. It sorts after the empty Mid of every other write to that incarnation, so
-// no concurrent or later write undoes a removal.
+// RemovedMid is the Mid part of the stamp of a removal. It sorts after the Mid of every other write to that incarnation, so no
+// concurrent or later write undoes a removal. A kind with a precedence combines it with that, see [SetPrecedence].
 const RemovedMid = "removed"
 
 // AutoWriter is put before the writer in the stamp of a job version that a node writes by itself, such as a rollback. It sorts

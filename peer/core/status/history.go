@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -143,7 +144,10 @@ func versionsOf(w *world.World, current *record.Job) []index.Version {
 		}
 	}
 
-	slices.SortStableFunc(versions, func(a, b index.Version) int { return b.Stamp.Compare(a.Stamp) })
+	// The current version stays first, although a minority's lost versions can have higher numbers.
+	slices.SortStableFunc(versions[1:], func(a, b index.Version) int {
+		return cmp.Or(cmp.Compare(b.Incarnation(), a.Incarnation()), cmp.Compare(b.Version(), a.Version()), b.Stamp.Compare(a.Stamp))
+	})
 	return versions
 }
 

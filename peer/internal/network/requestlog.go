@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/change"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/network/requestlog"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
@@ -43,11 +44,11 @@ func (n *Network) SetRequestLogSettings(ctx context.Context, s api.RequestLogSet
 	if err := cmp.Or(s.Validate(), n.state.Ready()); err != nil {
 		return api.RequestLogSettings{}, err
 	}
-	_, err := n.state.WriteRecord(ctx, "the request log configuration", func(c *core.Core, now time.Time) (*gossip.Record, error) {
+	next := func(c *core.Core, now time.Time) (*gossip.Record, error) {
 		r, err := change.RequestLog(c.World(now), s, core.NewWriter(n.state.ID, n.state.Boot)).Record(now)
 		return &r, err
-	})
-	if err != nil {
+	}
+	if err := n.state.WriteSetting(ctx, record.RequestLogKey, "the request log configuration", next); err != nil {
 		return api.RequestLogSettings{}, err
 	}
 	return n.RequestLogSettings(ctx)

@@ -106,6 +106,7 @@ func (s *State) prepare(ctx context.Context, w *jobWrite) (err error) {
 	name := w.change.Name
 	for renewals := 0; ; {
 		w.now = time.Now()
+		w.change.SawMajority = w.lock.SawMajority()
 		s.lock()
 		w.old = s.core.Table.Job(name)
 		w.allHaveTaskNetwork = s.core.Table.AllHaveTaskNetwork()

@@ -127,7 +127,12 @@ type NextRecords func(c *core.Core, now time.Time) ([]gossip.Record, error)
 func (s *State) WriteLocked(ctx context.Context, lock replica.Lock, what string, next NextRecords) (recs []gossip.Record, err error) {
 	defer lock.End()
 	for range maxTries {
-		s.Update(func(c *core.Core) { recs, err = next(c, time.Now()) })
+		s.Update(func(c *core.Core) {
+			recs, err = next(c, time.Now())
+			if lock.Lookup != nil { // only users' changes take a lock
+				c.Table.SetPrecedence(recs, lock.SawMajority())
+			}
+		})
 		if err != nil {
 			return nil, err
 		}

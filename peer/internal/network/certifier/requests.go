@@ -60,9 +60,9 @@ func (c *Certifier) NoteExposure(ctx context.Context) error {
 }
 
 func (c *Certifier) editSettings(ctx context.Context, edit func(*record.DomainSettings)) error {
-	_, err := c.state.WriteRecord(ctx, "the domain configuration", func(node *core.Core, now time.Time) (*gossip.Record, error) {
+	next := func(node *core.Core, now time.Time) (*gossip.Record, error) {
 		r, err := domains.Settings(node.World(now), edit, c.writer).Record(now)
 		return &r, err
-	})
-	return err
+	}
+	return c.state.WriteSetting(ctx, record.DomainSettingsKey, "the domain configuration", next)
 }
