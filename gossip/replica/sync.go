@@ -34,13 +34,15 @@ func (r *Replica) Synced(id peer.ID) bool {
 	return p != nil && p.synced != ""
 }
 
-// SyncedSince reports whether a sync with id has completed that this node began at t or later. Those that id began do not count, since
-// their first message may be older.
-func (r *Replica) SyncedSince(id peer.ID, t time.Time) bool {
+// SyncedAt returns when this node began the last of its syncs with id that completed, or the zero time. Those that id began do not
+// count, since their first message may be older.
+func (r *Replica) SyncedAt(id peer.ID) time.Time {
 	r.peersMu.Lock()
 	defer r.peersMu.Unlock()
-	p := r.peers[id]
-	return p != nil && !p.syncedAt.Before(t)
+	if p := r.peers[id]; p != nil {
+		return p.syncedAt
+	}
+	return time.Time{}
 }
 
 // syncedBoot reports whether a sync has completed on the current connection with exactly that boot of id.
@@ -90,8 +92,8 @@ func (r *Replica) SyncNow(ctx context.Context, id peer.ID) error {
 	return nil
 }
 
-// StartSync syncs with id in the background, unless such a sync is in progress.
-func (r *Replica) StartSync(id peer.ID) {
+// StartSync syncs with id in the background, unless such a sync is in progress. It calls completed if the sync succeeds.
+func (r *Replica) StartSync(id peer.ID, completed func()) {
 	r.peersMu.Lock()
 	busy := len(r.peer(id).syncSlot) > 0
 	r.peersMu.Unlock()
@@ -99,7 +101,9 @@ func (r *Replica) StartSync(id peer.ID) {
 		return
 	}
 	r.spawn(func(ctx context.Context) {
-		if err := r.SyncNow(ctx, id); err != nil && ctx.Err() == nil {
+		if err := r.SyncNow(ctx, id); err == nil {
+			completed()
+		} else if ctx.Err() == nil {
 			r.log.WithField("peer", r.cfg.Name(id)).WithError(err).Debug("sync failed")
 		}
 	})

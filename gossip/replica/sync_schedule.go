@@ -100,7 +100,7 @@ func (r *Replica) syncLoop(ctx context.Context) {
 		}
 
 		for _, id := range r.pickPeers() {
-			r.StartSync(id)
+			r.StartSync(id, func() {})
 		}
 	}
 }

@@ -33,7 +33,7 @@ type Cluster interface {
 	RouteTo(id string) members.Route                         // how this node reaches that one, or last did
 	Get(key string) (gossip.Record, bool)                    // the record in the table
 	Synced(id api.NodeID) bool                               // whether both nodes have synced since they started
-	SyncedSince(id api.NodeID, t time.Time) bool             // whether a sync that this node began at or after the time has completed
+	SyncedAt(id api.NodeID) time.Time                        // when this node began the last of its syncs with that one that completed
 	EverSynced() bool                                        // whether this node has synced with any node since it started
 	Apart() []members.VersionConflict                        // nodes whose releases are too far apart to talk
 	Address() string                                         // the address of this node's gossip
@@ -210,11 +210,12 @@ func (c *Core) makeMemberParts() {
 		tagCache: tagCache{},
 	}
 	c.Freshness = &Freshness{
-		basis:     c.basis,
-		phase:     c.Phase,
-		peers:     c.Peers,
-		catchUp:   newCatchUp(booted, c.cfg.Started, catchUpTimeout),
-		knownDown: map[api.NodeID]bool{},
+		basis:      c.basis,
+		phase:      c.Phase,
+		peers:      c.Peers,
+		catchUp:    newCatchUp(booted, c.cfg.Started, catchUpTimeout),
+		awakeSince: c.cfg.Started,
+		knownDown:  DownMembers{},
 	}
 
 	c.CloneCheck = &CloneCheck{basis: c.basis, table: c.Table, machine: c.Machine, phase: c.Phase, peers: c.Peers}
@@ -312,7 +313,14 @@ func (c *Core) makeSchedulingParts() {
 	}
 
 	c.Autoscaler = &Autoscaler{basis: c.basis, table: c.Table, view: c.view}
-	c.runTimer = &runTimer{basis: c.basis, table: c.Table, phase: c.Phase, clock: c.Clock, due: map[record.SlotKey]dueRun{}}
+	c.runTimer = &runTimer{
+		basis:     c.basis,
+		table:     c.Table,
+		phase:     c.Phase,
+		clock:     c.Clock,
+		freshness: c.Freshness,
+		due:       map[record.SlotKey]dueRun{},
+	}
 	c.housekeeper = &housekeeper{
 		basis:         c.basis,
 		table:         c.Table,
@@ -369,10 +377,12 @@ func (c *Core) view(now time.Time) *world.World {
 		EmptySince:  c.Auctioneer.empty.since,
 		Finishing:   c.Ledger.finishing,
 		Weights:     c.cfg.Weights,
+		AwakeSince:  c.Freshness.awakeSince,
 	}
 	w.Clock = c.Clock.state(w.Nodes, now)
 	c.attachIndex(w, c.index)
 	w.Stale, w.StaleSince = c.Freshness.whyStale(w)
+	w.Minority = w.FindMinority(time.Time{})
 	return w
 }
 

@@ -31,6 +31,7 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 
 	// Observe the cluster.
 	w := c.view(now)
+	c.Freshness.noteAnswers(w)
 	c.Peers.rememberContacts(w.Nodes)
 	c.Clock.noteClock(w)
 	c.Freshness.noteDownMembers(w)

@@ -37,9 +37,6 @@ const (
 	// witnessAfter is how long a member must report a current view before it is believed. It may have stalled too,
 	// without gossip showing it yet.
 	witnessAfter = NewNodeGrace
-	// meetAfterWitness is how long a node with a witness keeps waiting for members that it would otherwise consider dead.
-	// Members do not all respond at once when a network recovers.
-	meetAfterWitness = 20 * time.Second
 
 	// stallSyncs is the number of syncs that can replace a witness after a short stall. In an overloaded cluster every
 	// node stalls, and they must not all sync with each other. It also limits how many syncs a node starts at once.
@@ -88,10 +85,16 @@ type Freshness struct {
 	peers *Peers
 
 	lastTick         tickTime
-	catchUp          *catchUp            // nil once the node has caught up
-	knownDown        map[api.NodeID]bool // the members seen to be down while the view was current; kept across boots
-	knownDownChanged bool                // knownDown has to be stored
+	catchUp          *catchUp  // nil once the node has caught up
+	awakeSince       time.Time // when this node started, or last woke from sleep
+	askSince         time.Time // members that have not answered since then are asked to; zero if no answers are needed
+	knownDown        DownMembers
+	knownDownChanged bool // knownDown has to be stored
 }
+
+// DownMembers has the members that a node saw to be down while its view was current, and is kept across boots. A value is true if the
+// member is also written off, see [world.Contact].
+type DownMembers map[api.NodeID]bool
 
 // catchUpAt returns this node's progress in catching up with the cluster, or nil if it is up to date. A node must catch
 // up after it starts, and after a stall, in which its process did not run. New stalls are detected here, because a
@@ -200,7 +203,7 @@ func (f *Freshness) hasSyncedWith(wait *catchUp, node *world.Node, now time.Time
 	}
 
 	// After a longer stall the connection may only appear to be open, so a new sync is required.
-	return f.cfg.Cluster.SyncedSince(node.ID, wait.since)
+	return !node.AnsweredAt.Before(wait.since)
 }
 
 // membersToSync returns the nodes that this node must still sync with to be up to date after it started or was paused.
@@ -251,16 +254,17 @@ func (f *Freshness) expectsMember(wait *catchUp, node *world.Node) bool {
 		// A laptop may lose its network before it sleeps, which makes every member look down.
 		return true
 	}
-	return node.Up() || !f.knownDown[node.ID]
+	_, wasDown := f.knownDown[node.ID]
+	return node.Up() || !wasDown
 }
 
 // isVouchedFor reports whether this node can stop waiting for the given node, because it has synced with a witness, a
-// member with a current view. A node that would otherwise be considered dead first gets meetAfterWitness to reconnect.
+// member with a current view. A node that would otherwise be considered dead first gets [world.RejoinWait] to reconnect.
 func (u *catchUp) isVouchedFor(node *world.Node, now time.Time) bool {
 	if u.witnessSince.IsZero() || now.Sub(u.witnessSince) < witnessAfter {
 		return false
 	}
-	meetBy := u.witnessSince.Add(meetAfterWitness)
+	meetBy := u.witnessSince.Add(world.RejoinWait)
 	return !now.Before(meetBy) || node.PresenceAt(meetBy, 0) != world.Gone
 }
 
@@ -302,20 +306,37 @@ func (f *Freshness) wasStale() bool {
 	return restartingRelay(f.peers.lastNodes) != nil
 }
 
-// DueSyncs returns the nodes to sync with now, in order to catch up after this process was paused. It returns only
-// connected nodes, because a new connection starts with a sync anyway.
+// noteAnswers writes off dead members, or has the others asked for the answers that this needs.
+func (f *Freshness) noteAnswers(w *world.World) {
+	f.askSince = w.NoteAnswers()
+
+	// If no takeover waits for the answers, the syncs should not compete with the repair.
+	if w.Minority == nil && w.Now.Sub(f.askSince) < knownDownAfter {
+		f.askSince = time.Time{}
+	}
+}
+
+// askForAnswers has this tick's syncs include the members that have not answered since the given time.
+func (f *Freshness) askForAnswers(since time.Time) {
+	if since.After(f.askSince) {
+		f.askSince = since
+	}
+}
+
+// DueSyncs returns the nodes to sync with now, in order to catch up after this process was paused, or to learn whether this node is in
+// a minority. It returns only connected nodes, because a new connection starts with a sync anyway. The caller should tick again when
+// a sync has completed.
 func (f *Freshness) DueSyncs(now time.Time) (ids []api.NodeID) {
 	wait := f.catchUp
-	if wait == nil || !wait.syncsAreDue(now) {
-		return nil
+	catchesUp := wait != nil && wait.syncsAreDue(now)
+	if catchesUp {
+		wait.nextSyncAt = now.Add(syncPause)
 	}
-	wait.nextSyncAt = now.Add(syncPause)
 
-	for id := range f.peers.lastNodes {
-		if id == f.cfg.ID || wait.synced[id] {
-			continue
-		}
-		if connected := f.cfg.Cluster.Synced(id); connected {
+	for id, node := range f.peers.lastNodes {
+		owesAnswer := node.IsResponsive() && node.AnsweredAt.Before(f.askSince)
+		isDue := owesAnswer || catchesUp && !wait.synced[id]
+		if isDue && id != f.cfg.ID && f.cfg.Cluster.Synced(id) {
 			ids = append(ids, id)
 		}
 	}
@@ -358,8 +379,9 @@ func (f *Freshness) noteDownMembers(w *world.World) {
 	}
 	for id, node := range w.Nodes {
 		isDown := node.IsMember() && node.PresenceAt(w.Now, knownDownAfter) == world.Gone
-		if isDown && !f.knownDown[id] {
-			f.knownDown[id] = true
+		writtenOff, wasDown := f.knownDown[id]
+		if isDown && (!wasDown || writtenOff != node.Contact.WrittenOff) {
+			f.knownDown[id] = node.Contact.WrittenOff
 			f.knownDownChanged = true
 		}
 	}
@@ -367,18 +389,19 @@ func (f *Freshness) noteDownMembers(w *world.World) {
 
 // DownMembersToStore returns the members that are known to be down, if the set has changed since the last call. The
 // caller stores them for [Freshness.LoadDownMembers].
-func (f *Freshness) DownMembersToStore() (ids []api.NodeID, changed bool) {
+func (f *Freshness) DownMembersToStore() (down DownMembers, changed bool) {
 	if !f.knownDownChanged {
 		return nil, false
 	}
 	f.knownDownChanged = false
-	return slices.Sorted(maps.Keys(f.knownDown)), true
+	return maps.Clone(f.knownDown), true
 }
 
 // LoadDownMembers restores the set of members that were down when the previous boot ended.
-func (f *Freshness) LoadDownMembers(ids []api.NodeID) {
-	for _, id := range ids {
-		f.knownDown[id] = true
+func (f *Freshness) LoadDownMembers(down DownMembers) {
+	for id, writtenOff := range down {
+		f.knownDown[id] = writtenOff
+		f.peers.contact(id).WrittenOff = writtenOff
 	}
 }
 
@@ -396,6 +419,9 @@ type tickTime struct {
 func (f *Freshness) noteStall(now time.Time) bool {
 	f.catchUp = f.catchUpAt(now)
 	late := f.stallBefore(now) > 0
+	if f.catchUp != nil && f.catchUp.cause == slept {
+		f.awakeSince = f.catchUp.since
+	}
 
 	// Other nodes may have acted in this node's place, so it waits as if it had just become ready. Consecutive late ticks
 	// cause only one wait. Otherwise no node would act when all nodes are slow.

@@ -83,6 +83,9 @@ func TestNodeThatWakesAloneWaitsAndThenActs(t *testing.T) {
 	spec.Name, spec.Driver = "nightly", "fake"
 	spec.Type, spec.Schedule = api.BatchJob, "0 3 * * *"
 	nodetest.Create(t, c, table, spec, now)
+	site := api.NewJob()
+	site.Name, site.Driver, site.Replicas = "site", "fake", 2
+	nodetest.Create(t, c, table, site, now)
 
 	now = now.Add(8 * time.Hour)
 	if got := c.World(now).Duty("any", api.FormatTwo).Turn(); got != -1 {
@@ -107,7 +110,10 @@ func TestNodeThatWakesAloneWaitsAndThenActs(t *testing.T) {
 			t.Errorf("%s: got the reason %q, want %q", job, got, want)
 		}
 	}
-	if got := nodetest.Tick(c, now.Add(time.Second)); !slices.ContainsFunc(got, isRun) || !slices.ContainsFunc(got, isAuction) {
-		t.Errorf("after waiting in vain: got %v, want a run and an auction", got)
+
+	// The other nodes may have the single worker and the run.
+	got := slices.DeleteFunc(nodetest.Tick(c, now.Add(time.Second)), func(a action.Action) bool { return !isRun(a) && !isAuction(a) })
+	if len(got) != 1 || !isAuction(got[0]) || got[0].(action.Auction).Job != "site" {
+		t.Errorf("after waiting in vain: got %v, want only an auction for site", got)
 	}
 }

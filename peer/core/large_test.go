@@ -75,11 +75,11 @@ type modelledGossip struct {
 	byID map[string]members.Member
 }
 
-func (g modelledGossip) Newest() map[string]members.Member    { return g.byID }
-func (modelledGossip) Dead(string) (bool, string, time.Time)  { return false, "", time.Time{} }
-func (modelledGossip) RouteTo(string) members.Route           { return members.Route{} }
-func (modelledGossip) Synced(api.NodeID) bool                 { return true }
-func (modelledGossip) SyncedSince(api.NodeID, time.Time) bool { return true }
+func (g modelledGossip) Newest() map[string]members.Member   { return g.byID }
+func (modelledGossip) Dead(string) (bool, string, time.Time) { return false, "", time.Time{} }
+func (modelledGossip) RouteTo(string) members.Route          { return members.Route{} }
+func (modelledGossip) Synced(api.NodeID) bool                { return true }
+func (modelledGossip) SyncedAt(api.NodeID) time.Time         { return nodetest.Always }
 
 // A modelledCluster is one real node, and the gossip about all nodes.
 type modelledCluster struct {

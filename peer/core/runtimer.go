@@ -13,8 +13,8 @@ import (
 )
 
 // A scheduled job is a batch job that its coordinator reruns whenever it is due. Each run is a new incarnation of the job
-// (see [record.Runs]), numbered by its scheduled time. Two partitioned coordinators therefore create the same run, and
-// its duplicate tasks are resolved like those of any other job when the partition heals.
+// (see [record.Runs]), numbered by its scheduled time. The two sides of an even split therefore create the same run, and
+// its duplicate tasks are resolved like those of any other job when the partition heals. A minority begins no runs.
 //
 // A new incarnation overrides every write to the previous one, including a user's write made concurrently or across a
 // partition. Each run therefore records the user write that it is based on, and a node that knows of a later write
@@ -35,9 +35,10 @@ const (
 // higher-ranked nodes.
 type runTimer struct {
 	*basis
-	table *Table
-	phase *Phase
-	clock *Clock
+	table     *Table
+	phase     *Phase
+	clock     *Clock
+	freshness *Freshness
 
 	due map[record.SlotKey]dueRun // by the first slot of a job
 }
@@ -64,9 +65,19 @@ func (r *runTimer) dueRuns(w *world.World) []action.Action {
 		}
 
 		stillRunning, known := w.StillRuns(job)
-		if known && r.shouldStartRun(w, job) {
-			actions = append(actions, actionForDueJob(job, stillRunning, w.Now))
+		if !known || !r.shouldStartRun(w, job) {
+			continue
 		}
+
+		// Gossip takes seconds to notice a partition, so only answers since the run became due show that there is none.
+		next := actionForDueJob(job, stillRunning, w.Now)
+		if run, begins := next.(action.BeginRun); begins {
+			if minority := w.FindMinorityForRun(job, run.Due); minority != nil {
+				r.freshness.askForAnswers(minority.Since)
+				continue
+			}
+		}
+		actions = append(actions, next)
 	}
 	return actions
 }

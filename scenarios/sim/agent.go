@@ -208,9 +208,7 @@ func (s clusterView) EverSynced() bool                         { return s.a.ever
 func (s clusterView) Apart() []members.VersionConflict         { return nil } // all run one release
 func (s clusterView) Address() string                          { return s.a.host.name + ":7071" }
 
-func (s clusterView) SyncedSince(id api.NodeID, t time.Time) bool {
-	return !s.a.link(id).syncedAt.Before(t)
-}
+func (s clusterView) SyncedAt(id api.NodeID) time.Time { return s.a.link(id).syncedAt }
 
 // tickSoon schedules a tick in 10 ms, unless one is scheduled.
 func (a *agent) tickSoon() {
@@ -279,8 +277,8 @@ func (a *agent) keepViewCurrent() {
 	for _, id := range a.core.Freshness.DueSyncs(a.now()) {
 		a.sync(id)
 	}
-	if ids, changed := a.core.Freshness.DownMembersToStore(); changed {
-		a.host.disk.off = ids
+	if down, changed := a.core.Freshness.DownMembersToStore(); changed {
+		a.host.disk.off = down
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // host is a machine with its disk, engine and clock, and its agent, if one runs. A host that is
@@ -38,6 +39,8 @@ type host struct {
 	leaving  bool   // its agent was told to leave
 	left     bool   // it has left for good, and is not started again
 
+	unpluggedAt time.Duration // when the host lost power on the others' subnet; 0 if it has not
+
 	loss    *world.TableLoss // the note that its table is lost; nil if it is not
 	amnesic bool             // all tables are lost, and no user has given up this one
 
@@ -51,7 +54,7 @@ type host struct {
 type disk struct {
 	records map[string]gossip.Record
 	meta    gossip.Meta
-	off     []api.NodeID // the members that are off
+	off     core.DownMembers // the members that are off
 }
 
 func (d disk) copy() disk {
@@ -76,6 +79,11 @@ func (h *host) changed() {
 
 // awake reports whether an agent runs and is not paused.
 func (h *host) awake() bool { return h.agent != nil && h.sim.now >= h.stopped }
+
+// runs reports whether the container is running on the host.
+func (h *host) runs(c *runtime.Container) bool {
+	return c.Labels.Node == h.id && c.State == runtime.Running
+}
 
 // boot starts an agent on the host.
 func (h *host) boot() {

@@ -22,6 +22,7 @@ type Plan struct {
 	forget    time.Duration // after which an absent member does not count; 0 is a week
 	overtime  time.Duration // how long the chaos continues after chaosEnds
 	noLies    bool          // the detector of silence reports only hosts that it has not heard
+	minority  minority      // the hosts that must not repeat the others' work; zero if there are none
 	promises
 }
 

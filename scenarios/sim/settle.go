@@ -235,6 +235,7 @@ func (s *Sim) misplacedSlot(agents []*agent, j *record.Job, i int, have []*runti
 	case k.Job == "once" && s.spent(agents, rec, len(have)):
 		// Its one attempt is over, or may be.
 	case len(have) == 0 && s.usedAllAttempts(rec):
+	case len(have) == 0 && s.waitsForRemoval(agents, j, k):
 	case batch(k.Job):
 		return "unfinished: " + k.String() + " " + stateOf(rec)
 	default:

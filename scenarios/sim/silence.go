@@ -28,6 +28,7 @@ const (
 func (a *agent) routeTo(id api.NodeID) members.Route {
 	s, l := a.sim, a.link(id)
 	route := l.route
+	route.Halted = a.findsHalted(id)
 	if route != (members.Route{}) || !s.detectsSilence() {
 		return route
 	}

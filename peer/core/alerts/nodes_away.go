@@ -45,6 +45,7 @@ type blockedWork struct {
 	jobs     reason.List // the jobs that the tasks belong to, sorted
 	failOver int         // tasks whose volumes are about to fail over
 	pinned   int         // tasks that will not move without user action
+	waiting  int         // tasks that this node does not take over, because it is in a minority
 	movable  int         // tasks that can move to any node with capacity
 
 	waitingJobs []string       // the jobs with an unplaced task that only the unreachable node can run, sorted
@@ -183,7 +184,7 @@ func (unreachable blockedWorkByNode) collectBlockedWork(in Input) {
 	}
 }
 
-// addTask counts a task on the unreachable node by whether it will fail over, stay or move.
+// addTask counts a task on the unreachable node by whether it will fail over, stay, wait or move.
 func (b *blockedWork) addTask(w *world.World, job *record.Job, slot record.SlotKey) {
 	b.jobs = appendUnlessLast(b.jobs, job.Spec.Name)
 
@@ -193,6 +194,8 @@ func (b *blockedWork) addTask(w *world.World, job *record.Job, slot record.SlotK
 		b.failOver++
 	case dataUnreachable || job.Spec.Frozen() || job.Lifecycle().AtMostOnce:
 		b.pinned++
+	case w.WhyNoTakeover(job, slot) != nil:
+		b.waiting++
 	default:
 		b.movable++
 	}
@@ -239,7 +242,7 @@ func (unreachable blockedWorkByNode) noteWaiting(w *world.World, job *record.Job
 
 // String summarizes how many tasks are stranded and what will happen to them.
 func (b *blockedWork) String() string {
-	total := b.failOver + b.pinned + b.movable
+	total := b.failOver + b.pinned + b.waiting + b.movable
 	tasks := fmt.Sprintf("%d tasks", total)
 	if total == 1 {
 		tasks = "1 task"
@@ -261,6 +264,7 @@ func (b *blockedWork) describeOutcomes(total int) (phrases []string) {
 		outcome string
 	}{
 		{b.pinned, reason.WillStay},
+		{b.waiting, reason.WillWait},
 		{b.failOver, reason.WillFailOver},
 		{b.movable, reason.WillMove},
 	}

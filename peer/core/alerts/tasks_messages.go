@@ -180,6 +180,9 @@ func describeOutlook(w *world.World, job *record.Job, slot record.SlotKey) *reas
 	if job.Spec.Frozen() {
 		return reason.New(reason.StaysFrozen)
 	}
+	if why := w.WhyNoTakeover(job, slot); why != nil {
+		return why
+	}
 	return reason.New(reason.MovesAfter, job.FailoverAfter())
 }
 

@@ -162,6 +162,11 @@ const (
 	IgnoresRivals         // starts a service although another project runs it on the same data; the tests of commands catch this one
 	IgnoresMissingNetwork // ranks a node without a task network like any other; the tests of package peer catch this one
 
+	// Takeovers. See peer/core/world/takeover.go.
+
+	AddsUpDeaths          // counts the members that gossip still shows as alive, although they have not answered
+	HurriesAfterPartition // takes over as soon as half of the members are back, although the others are about to return
+
 	// Autoscaling.
 
 	ScalesDownInMinority // lowers the number of tasks although it sees at most half of the members

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -213,9 +214,10 @@ func fillSchedule(w *world.World, job *record.Job, status *api.Status) {
 		return
 	}
 
-	// A node with a stale view of the cluster starts no runs.
-	if w.IsDue(job) && !w.IsCaughtUp() {
-		status.Reason = reason.Join(status.Reason, w.Stale.String())
+	// A node starts no runs with a stale view of the cluster, or in a minority.
+	if w.IsDue(job) {
+		why := cmp.Or(w.Stale, w.WhyNoRun(job))
+		status.Reason = reason.Join(status.Reason, why.String())
 	}
 }
 

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -23,6 +24,9 @@ func WhyWaits(w *world.World, job *record.Job, key record.SlotKey) *reason.Reaso
 	if why := whyDataUnavailable(w, job, key); why != nil {
 		return why
 	}
+	if why := whyLeftToOthers(w, job, key); why != nil {
+		return why
+	}
 
 	vacancy := w.VacancyFor(job, key)
 	if vacancy == nil {
@@ -35,6 +39,15 @@ func WhyWaits(w *world.World, job *record.Job, key record.SlotKey) *reason.Reaso
 		return reason.Stored(vacancy.WhyPaused, reason.KindAwaitsNode)
 	}
 	return whyVacant(w, vacancy, w.AssignmentOf(key))
+}
+
+// whyLeftToOthers returns a reason if the slot needs a node, but this node is in a minority and must not place it.
+func whyLeftToOthers(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
+	why := w.WhyNoTakeover(job, key)
+	if why == nil || w.Condition(job, key) != world.Unserved && TaskState(w, job, key) != api.Lost {
+		return nil
+	}
+	return cmp.Or(w.Stale, why) // while this node catches up, it is too early to advise a removal
 }
 
 // whyVacant explains why no node has taken an unplaced slot, and mentions if its last task was preempted. The last

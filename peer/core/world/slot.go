@@ -110,6 +110,11 @@ func conditionWithOwnerGone(w *World, job *record.Job, task *record.Assignment, 
 	if isSignOfLife(w, task, owner) {
 		return Undecided
 	}
+
+	// This node may be the one that is cut off.
+	if w.WhyNoTakeover(job, task.Key) != nil {
+		return Undecided
+	}
 	return Unserved
 }
 

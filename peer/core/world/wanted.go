@@ -198,13 +198,13 @@ func (w *World) IsDown(job *record.Job) bool {
 	return true
 }
 
-// AwaitsNode reports whether the slot is ready to be placed: no instance serves it, and it is not backing off after a
-// failure.
+// AwaitsNode reports whether the slot is ready to be placed: no instance serves it, nodes out of reach cannot have placed it, and it is
+// not backing off after a failure.
 func (w *World) AwaitsNode(job *record.Job, key record.SlotKey) bool {
 	if w.Condition(job, key) != Unserved || w.RunningOldInstance(job, key) != nil {
 		return false
 	}
-	return !w.IsInBackoff(job, key)
+	return w.WhyNoTakeover(job, key) == nil && !w.IsInBackoff(job, key)
 }
 
 // IsInBackoff reports whether the job's current version has failed in the slot, and it is too early to retry.

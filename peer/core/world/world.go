@@ -28,6 +28,9 @@ type World struct {
 	Stale      *reason.Reason // why this node's view may be old; nil if it is current, see [World.IsCaughtUp]
 	StaleSince time.Time      // when the wait for that reason began
 
+	Minority   *Minority // set while fewer than half of the members that may be running answer this node
+	AwakeSince time.Time // when this node started, or last woke from sleep
+
 	// The table. The functions read Index; tests of the scheduler have no Index, and set only the functions that they need.
 	Index         *index.Index
 	Jobs          []*record.Job                           // the jobs that this tick has to plan, sorted by name; see plan.Steady

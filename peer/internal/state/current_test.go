@@ -1,15 +1,15 @@
 package state
 
 import (
-	"slices"
+	"maps"
 	"testing"
 
-	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
 )
 
 func TestOffMembersKeepTheirSpelling(t *testing.T) {
-	stored := map[string][]byte{"off-members": []byte("a\nb\n")}
-	if got, want := parseOffMembers(stored[offMembersValue]), []api.NodeID{"a", "b"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+	stored := map[string][]byte{"off-members": []byte("a\nb!\n")}
+	if got, want := parseOffMembers(stored[offMembersValue]), (core.DownMembers{"a": false, "b": true}); !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -72,9 +72,15 @@ func (c Cluster) Synced(id api.NodeID) bool {
 	return slices.ContainsFunc(*c.Others, func(m members.Member) bool { return m.ID == string(id) && m.Tags["synced"] != "" })
 }
 
-// SyncedSince reports true unless the test gave the node the tag "silent", so that a test can skip time and keep a current view.
-func (c Cluster) SyncedSince(id api.NodeID, _ time.Time) bool {
-	return !slices.ContainsFunc(*c.Others, func(m members.Member) bool { return m.ID == string(id) && m.Tags["silent"] != "" })
+// Always is later than any time in a test. A node that has synced then has synced since any event.
+var Always = time.Date(3000, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// SyncedAt returns [Always] unless the test gave the node the tag "silent", so that a test can skip time and keep a current view.
+func (c Cluster) SyncedAt(id api.NodeID) time.Time {
+	if slices.ContainsFunc(*c.Others, func(m members.Member) bool { return m.ID == string(id) && m.Tags["silent"] != "" }) {
+		return time.Time{}
+	}
+	return Always
 }
 
 // NewCore returns node a, its table, and the record of the job web, which it has just created.

@@ -1,0 +1,204 @@
+package world
+
+import (
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/planted"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+)
+
+// A node that is cut off sees the other members die. It must not repeat their work, so it places single workers and batch tasks, and
+// begins scheduled runs, only while half of the members that may be running answer it.
+//
+// An answer is a sync that this node began after the latest death. Gossip is no evidence, because it reports the deaths of a partition
+// one by one, and shows the remaining members as alive meanwhile.
+
+const (
+	// RejoinWait is how long the other members get to reconnect once one has. They do not all respond at once when a network recovers.
+	RejoinWait = 20 * time.Second
+	// lateAnswerAfter is how long after a death a member must have answered. Otherwise it was out of reach too.
+	lateAnswerAfter = 3 * time.Second
+)
+
+// A Minority says that fewer than half of some members have answered this node.
+type Minority struct {
+	Unreached []*Node   // those of the members that have not answered
+	Members   int       // how many members count, including this node
+	Since     time.Time // earlier answers do not count
+}
+
+// FindMinority returns nil if at least half of the members that may be running have answered this node, both since the given time and
+// since the last of them died. In an even split, it returns nil on both sides.
+func (w *World) FindMinority(since time.Time) *Minority {
+	return w.minorityAmong(since, func(n *Node) bool { return !n.Contact.WrittenOff && !n.Halted })
+}
+
+// minorityAmong is [World.FindMinority] for the members that count.
+func (w *World) minorityAmong(since time.Time, counts func(*Node) bool) *Minority {
+	var members int
+	var anyDead bool
+	for _, node := range w.Nodes {
+		if !node.IsMember() || !counts(node) {
+			continue
+		}
+		members++
+		anyDead = anyDead || !node.Alive
+		if !node.Alive && node.AbsentSince.After(since) {
+			since = node.AbsentSince
+		}
+	}
+
+	var unreached []*Node
+	for _, node := range w.Nodes {
+		// While the network recovers, the members that still seem dead may be about to return too.
+		rejoining := anyDead && w.Now.Sub(node.Contact.MissedAt) < RejoinWait
+		if node.IsMember() && counts(node) && (rejoining || !w.hasAnswered(node, since)) {
+			unreached = append(unreached, node)
+		}
+	}
+
+	if 2*len(unreached) <= members {
+		return nil
+	}
+	return &Minority{Unreached: unreached, Members: members, Since: since}
+}
+
+// hasAnswered reports whether the node has answered this one since the given time, and still responds.
+func (w *World) hasAnswered(node *Node, since time.Time) bool {
+	if w.Bug == planted.AddsUpDeaths {
+		return node.Alive // simulator fault: believe gossip
+	}
+	return node.ID == w.Self || node.Alive && !node.IsSilent() && !node.AnsweredAt.Before(since)
+}
+
+// NoteAnswers writes off the dead members once half of the members have answered after their deaths. Nodes that die one after another
+// therefore never leave the survivors in a minority. It returns the time since which answers are still needed, or the zero time.
+//
+// It changes the nodes' contacts, so only a tick may call it.
+func (w *World) NoteAnswers() (neededSince time.Time) {
+	if w.Minority != nil {
+		noteLateMembers(w)
+	}
+
+	// Halted members count here, since they may start again out of this node's reach.
+	if minority := w.minorityAmong(time.Time{}, func(n *Node) bool { return !n.Contact.WrittenOff }); minority != nil {
+		return minority.Since
+	}
+	for _, node := range w.Nodes {
+		node.Contact.WrittenOff = !node.Alive
+	}
+	return time.Time{}
+}
+
+// noteLateMembers marks the members that should have answered by now.
+func noteLateMembers(w *World) {
+	since := w.Minority.Since
+	if since.IsZero() || w.Now.Sub(since) < lateAnswerAfter || w.Bug == planted.HurriesAfterPartition {
+		return
+	}
+
+	for _, node := range w.Minority.Unreached {
+		// A node that has just started has yet to meet the others.
+		if !w.hasAnswered(node, since) && !w.Now.Before(node.UnknownUntil) {
+			node.Contact.MissedAt = w.Now
+		}
+	}
+}
+
+// WhyNoTakeover returns a reason if this node must not place the slot, because members out of its reach may be running it.
+func (w *World) WhyNoTakeover(job *record.Job, key record.SlotKey) *reason.Reason {
+	if w.Minority == nil || !mustNotRepeat(w, job, w.AssignmentOf(key)) {
+		return nil
+	}
+	if !w.Minority.mayRun(w, job, key) || !w.Minority.mayKnow(w, job) {
+		return nil
+	}
+	return w.Minority.describe(reason.NoTakeover)
+}
+
+// mustNotRepeat reports whether only a node with half of the members may place the task again. The task may be nil.
+func mustNotRepeat(w *World, job *record.Job, task *record.Assignment) bool {
+	if task != nil && !task.State.Final() && w.Node(task.Owner()).Left {
+		return false // a user has declared the task's node gone
+	}
+
+	// An at-most-once job has a stricter rule of its own.
+	if lifecycle := job.Lifecycle(); lifecycle.Batch {
+		return !lifecycle.AtMostOnce
+	}
+
+	isOnThisSide := task != nil && w.Node(task.Owner()).Up()
+	return !isOnThisSide && IsSingleWorker(&job.Spec, task)
+}
+
+// WhyNoRun returns a reason if this node must not begin the job's due run, because members out of its reach may do so.
+func (w *World) WhyNoRun(job *record.Job) *reason.Reason {
+	if minority := w.FindMinorityForRun(job, time.Time{}); minority != nil {
+		return minority.describe(reason.NoRunInMinority)
+	}
+	return nil
+}
+
+// FindMinorityForRun is [World.FindMinority] for the job's due run. It returns nil if only this side's nodes can do the run.
+func (w *World) FindMinorityForRun(job *record.Job, since time.Time) *Minority {
+	minority := w.FindMinority(since)
+
+	// Even a member that is dead now may have done a run that was due while this node was off or asleep.
+	if job.Schedule.Last(job.NextRunAt, w.Now).Before(w.AwakeSince) {
+		minority = w.minorityAmong(w.AwakeSince, func(*Node) bool { return true })
+	}
+	if minority == nil {
+		return nil
+	}
+
+	for slot := range job.Replicas() { // a job wants no slots before its first run
+		if minority.mayRun(w, job, job.Slot(slot)) {
+			return minority
+		}
+	}
+	return nil
+}
+
+// mayRun reports whether the slot's data and the job's constraints allow one of the unreached members.
+func (m *Minority) mayRun(w *World, job *record.Job, key record.SlotKey) bool {
+	// A sidecar runs only where its network owner can.
+	if name := job.Spec.NetworkOf(); name != "" {
+		if owner := w.Job(name); owner != nil && !m.mayHold(w, owner, owner.NetworkSlot(key.Slot)) {
+			return false
+		}
+	}
+	return m.mayHold(w, job, key)
+}
+
+// mayHold is mayRun for the slot's own data and constraints. Data overrides constraints.
+func (m *Minority) mayHold(w *World, job *record.Job, key record.SlotKey) bool {
+	if holders := w.BoundNodes(job, key); holders != nil {
+		return slices.ContainsFunc(m.Unreached, func(n *Node) bool { return slices.Contains(holders.Nodes, n.ID) })
+	}
+	return slices.ContainsFunc(m.Unreached, func(n *Node) bool { return w.MeetsConstraints(n, job) })
+}
+
+// mayKnow reports whether the unreached members may know the job's current version, or have one of its tasks. Otherwise the job is new,
+// and only this side can run it.
+func (m *Minority) mayKnow(w *World, job *record.Job) bool {
+	if job.UpdatedAt.Before(w.AwakeSince) || job.UpdatedAt.After(w.Now) {
+		return true // an earlier boot may have passed the job on, or its date is wrong
+	}
+	if slices.ContainsFunc(m.Unreached, func(n *Node) bool { return n.AnsweredAt.After(job.UpdatedAt) }) {
+		return true
+	}
+
+	for key, task := range w.Index.Slots.Get(job.Spec.Name) {
+		if key.Incarnation == job.Incarnation() && task.State != api.Stopped && slices.Contains(m.Unreached, w.Nodes[task.Owner()]) {
+			return true
+		}
+	}
+	return false
+}
+
+func (m *Minority) describe(code reason.Code) *reason.Reason {
+	return reason.New(code, m.Members-len(m.Unreached), m.Members)
+}

@@ -1,0 +1,83 @@
+package world_test
+
+import (
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// membersAfterDeath returns the world of a node 30 s after a death. Each letter describes another member:
+//
+//	a  has answered since the death     d  is dead
+//	g  is alive only in gossip          h  is dead, and its host shows that
+//	s  has answered, but is silent now  w  is dead and written off
+//	r  has answered, after a partition  x  was removed
+func membersAfterDeath(others string) *world.World {
+	death := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	w := &world.World{Self: "self", Now: death.Add(30 * time.Second)}
+	w.Nodes = map[api.NodeID]*world.Node{"self": {ID: "self", Member: true, Alive: true}}
+
+	for i, letter := range others {
+		node := &world.Node{ID: api.NodeID(strconv.Itoa(i)), Member: letter != 'x', AnsweredAt: death.Add(-time.Second)}
+		switch letter {
+		case 'a', 's', 'r':
+			node.Alive = true
+			node.AnsweredAt = death.Add(time.Second)
+		case 'g':
+			node.Alive = true
+		default:
+			node.AbsentSince = death
+		}
+
+		node.Halted = letter == 'h'
+		node.Contact.WrittenOff = letter == 'w'
+		if letter == 's' {
+			node.SilentSince = w.Now
+		}
+		if letter == 'r' {
+			node.Contact.MissedAt = w.Now.Add(-time.Second)
+		}
+		w.Nodes[node.ID] = node
+	}
+	return w
+}
+
+func TestMinority(t *testing.T) {
+	for _, test := range []struct {
+		name, others        string
+		minority, writesOff bool
+	}{
+		{name: "one of five is dead", others: "aaad", writesOff: true},
+		{name: "three of five have answered", others: "aagd", writesOff: true},
+		{name: "the first death of a partition", others: "gggd", minority: true},
+		{name: "one of five is cut off", others: "dddd", minority: true},
+		{name: "two of five are cut off", others: "addd", minority: true},
+		{name: "an even split", others: "add", writesOff: true},
+		{name: "one of two", others: "d", writesOff: true},
+		{name: "the others have fallen silent", others: "ssd", minority: true},
+		{name: "four of five are halted", others: "hhhh"},
+		{name: "one is halted, and one has vanished", others: "hd"},
+		{name: "one is halted, and two have vanished", others: "hdd", minority: true},
+		{name: "the last of four deaths in turn", others: "wwwd", writesOff: true},
+		{name: "cut off after an earlier death", others: "wddd", minority: true},
+		{name: "the lost members were removed", others: "xxxd", writesOff: true},
+		{name: "some are back after a partition", others: "rrrd", minority: true},
+		{name: "all are back after a partition", others: "rrrr"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			w := membersAfterDeath(test.others)
+			w.Minority = w.FindMinority(time.Time{})
+			if got := w.Minority != nil; got != test.minority {
+				t.Errorf("got minority %v, want %v", got, test.minority)
+			}
+
+			w.NoteAnswers()
+			if got := w.Nodes[api.NodeID(strconv.Itoa(len(test.others)-1))].Contact.WrittenOff; got != test.writesOff {
+				t.Errorf("the last member: got written off %v, want %v", got, test.writesOff)
+			}
+		})
+	}
+}

@@ -1,0 +1,68 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/world"
+)
+
+// This script ends all hosts but the first: at once if their deaths leave evidence, and otherwise one after another. The last host
+// must run the workers.
+var _ = register(Script{
+	Name: "down-to-one",
+	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
+		p.noise, p.promises = noise{}, promises{noCrashes: true}
+		p.Core = []int{0}
+		workers := []string{"web", "api", "roll"}
+		for _, job := range workers {
+			p.addWrite(at, rng.IntN(p.Nodes), "submit", job, 1)
+		}
+
+		at += 8 * time.Second
+		oneByOne := rng.IntN(2) == 0
+		for i := 1; i < p.Nodes; i++ {
+			if oneByOne {
+				at += detection + 3*time.Second
+				p.add(at, i, "vanish", 0)
+			} else {
+				p.add(at, i, []string{"crash", "kill", "pause", "unplug"}[rng.IntN(4)], time.Hour)
+			}
+		}
+
+		at += 15 * time.Second
+		for _, job := range workers {
+			p.addWrite(at, 0, "expect", job, 1)
+		}
+		p.overtime = at
+	},
+	steps: map[string]func(*Sim, *host, Step){
+		"vanish": func(s *Sim, h *host, _ Step) { s.vanish(h) },
+		"unplug": func(s *Sim, h *host, _ Step) {
+			s.vanish(h)
+			h.unpluggedAt = s.now
+		},
+		"expect": func(s *Sim, h *host, st Step) {
+			for _, c := range h.engine.containers {
+				if c.Labels.Job == st.Job && h.runs(c) {
+					return
+				}
+			}
+			s.violate("unserved", "the last host does not run %s", st.Job)
+		},
+	},
+	bugs: []Bug{
+		plant("no-evidence", "a member whose host shows that it is dead does not count", countAgain(func(n *world.Node) { n.Halted = false })),
+		plant("no-write-off", "a member does not count once half of the members have outlived it",
+			countAgain(func(n *world.Node) { n.Contact.WrittenOff = false })),
+	},
+})
+
+// countAgain returns a planted bug that changes what a node knows of the members before it counts them.
+func countAgain(change func(*world.Node)) core.Faults {
+	return core.Faults{World: func(w *world.World) {
+		nodesAs(w, change)
+		w.Minority = w.FindMinority(time.Time{})
+	}}
+}
