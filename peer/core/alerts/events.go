@@ -272,7 +272,7 @@ func describeOverdueRun(w *world.World, job *record.Job, due time.Time) *reason.
 	if lacksAwarder(w, job) {
 		return reason.New(reason.RunAwaitsAwarder, job.Spec.Name, timestamp(due), w.NameOf(job.Awarder.Node))
 	}
-	return reason.New(reason.RunOverdue, job.Spec.Name, timestamp(due))
+	return reason.Combine(reason.New(reason.RunOverdue, job.Spec.Name, timestamp(due)), w.WhyNoRun(job))
 }
 
 // unplacedRunAlert returns an alert if no node accepted the job's previous run, along with the time when that run was due.

@@ -118,6 +118,9 @@ func isPlacementBlocked(w *world.World, job *record.Job, key record.SlotKey) boo
 	if w.WhySlotStale(job, key) != nil {
 		return true // this node's view may be out of date
 	}
+	if w.WhyNoTakeover(job, key) != nil {
+		return true // nodes out of reach may have placed the task
+	}
 
 	// Anonymous volumes move before their task does.
 	return policy.Anonymous(w).AwaitsMove(job, key)
