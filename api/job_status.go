@@ -34,7 +34,7 @@ type Status struct {
 	Pending int      `json:"pending"` // tasks that are waiting for a node, are starting, or were lost with their node
 	Failed  int      `json:"failed"`
 	Reason  string   `json:"reason,omitempty"` // why some tasks are not running
-	Over    bool     `json:"over,omitempty"`   // no task will restart automatically: a service exited, or a batch job hit its time limit
+	Over    bool     `json:"over,omitempty"`   // no task will restart automatically: a service exited, or a batch job failed for good
 
 	Complete int `json:"complete,omitempty"` // the number of batch tasks that have succeeded
 	Waiting  int `json:"waiting,omitempty"`  // the number of pending batch tasks that are waiting for a node
@@ -65,9 +65,9 @@ func (t Task) Tried() bool { return t.State == Running && t.Serving == nil && t.
 func (t Task) MayRun() bool { return !t.State.Final() && t.State != Pending && t.State != Lost }
 
 // Fails reports whether t, a task of j, has failed. If the tasks of j run at most once, a task
-// that is lost or was stopped has failed too, since it will not be replaced.
+// that is lost or was stopped has failed too, since it will not be replaced. So has a lost task that is over.
 func (j Job) Fails(t Task) bool {
-	return t.State == Failed || j.Once() && (t.State == Lost || t.State == Stopped)
+	return t.State == Failed || (j.Once() || t.Over) && (t.State == Lost || t.State == Stopped)
 }
 
 // endedForGood reports whether t has exited and will not be restarted automatically.

@@ -22,14 +22,15 @@ type Verdict struct {
 
 // AfterExit is the restart policy. It returns what becomes of a task of job that has exited with
 // exitCode, and was restarted that often in this epoch. A task that exits with 0 is complete if it
-// is one of a batch job, and has stopped if it is one of a service that need not always run.
+// is one of a batch job, and has stopped if it is one of a service that need not always run. A batch task is never
+// restarted in place, so that each try has its own attempt and logs.
 func AfterExit(job api.Job, exitCode, restarts int) Verdict {
 	switch {
 	case exitCode == 0 && job.Type == api.BatchJob:
 		return Verdict{State: api.Complete}
 	case exitCode == 0 && job.Restart.Policy != "always":
 		return Verdict{State: api.Stopped}
-	case job.Restart.Policy == "no", restarts >= job.Restart.Attempts:
+	case job.Type == api.BatchJob, job.Restart.Policy == "no", restarts >= job.Restart.Attempts:
 		return Verdict{State: api.Failed}
 	}
 	delay := timing.Backoff{Min: restartBase, Max: restartMax}.At(restarts)

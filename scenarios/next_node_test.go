@@ -14,7 +14,7 @@ func TestOnlyOneNodeWorks(t *testing.T) {
 	ctx, lab := startLab(t, 3, lab.Config{})
 	idle()
 	types := typist(ctx, t, lab, lab.Nodes()[0])
-	program := []string{"--driver", "process", "--restart", "on-failure:1", "--", "sh", "-c"}
+	program := []string{"--driver", "process", "--restart", "on-failure", "--", "sh", "-c"}
 	works := fmt.Sprintf(`[ "$ORCH_NODE" = %s ] || exit 3; exec sleep 1d`, lab.Nodes()[2].ID())
 	for i := range 3 { // wherever the first attempt is
 		name := fmt.Sprintf("web%d", i)

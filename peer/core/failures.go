@@ -53,6 +53,14 @@ func (m *failureMemory) recordFailure(assignment *record.Assignment, now time.Ti
 	entry.task = assignment.Key.String()
 }
 
+// recordSuccess records that a batch task has completed on this node. The node is then not the cause of the job's failures, so a few
+// failing tasks do not exclude it for longer and longer.
+func (m *failureMemory) recordSuccess(job string) {
+	if entry := m.failures[job]; entry != nil {
+		entry.count = 0
+	}
+}
+
 // exclusionPeriod returns how long this node stays out of a job's auctions after the assignment has failed.
 func exclusionPeriod(assignment *record.Assignment, nodeFailures int, now time.Time) time.Duration {
 	// Outlast the slot's own backoff, so that other nodes are tried first.

@@ -21,7 +21,9 @@ func (t *Tasks) noteStarting(start action.Start, now time.Time) {
 		if followsUncountedCrash(start, assignment) {
 			assignment.NoteCrash(now, t.machine.listedContainer(assignment.ContainerID))
 		}
-		t.useAttempt(assignment, start.FailedStart)
+		job := t.index.Job(start.Key.Job)
+		assignment.UsedAttempts = assignment.UsedAttemptsAt(job, now)
+		assignment.UseAttempt(job, start.FailedStart)
 		if start.Restarts > assignment.Restarts && t.cfg.Restarted != nil {
 			t.cfg.Restarted(start.Key.Job)
 		}
@@ -63,7 +65,11 @@ func markStarting(assignment *record.Assignment, start action.Start) {
 // also counts the failure.
 func (t *Tasks) report(report action.Report, now time.Time) {
 	t.table.updateSlot(report.Key, report.Epoch, now, func(assignment *record.Assignment) {
-		ranStably := assignment.SteadyAt(now) // must be read before the state changes
+		// These steps depend on the previous state.
+		job := t.index.Job(report.Key.Job)
+		ranStably := assignment.SteadyAt(now)
+		assignment.UsedAttempts = assignment.UsedAttemptsAt(job, now)
+
 		t.applyReportedState(assignment, report, now)
 		applyReportedFlags(assignment, report)
 		if assignment.HasRestored() {
@@ -75,13 +81,14 @@ func (t *Tasks) report(report action.Report, now time.Time) {
 		} else if report.Failed {
 			t.countFailure(assignment, ranStably, now)
 		}
-		t.useAttempt(assignment, report.FailedStart)
+		assignment.UseAttempt(job, report.FailedStart)
 		t.volumes.SettleData(assignment, now)
 
 		if report.State == api.Complete {
 			// The highest epoch makes a completed task override any attempt that is still running.
 			assignment.RanEpoch = assignment.Epoch()
 			assignment.Stamp.Major = bidding.MaxEpoch
+			t.failures.recordSuccess(report.Key.Job)
 		}
 	})
 }
@@ -210,23 +217,6 @@ func (t *Tasks) countFailure(assignment *record.Assignment, ranStably bool, now 
 	}
 	assignment.Failures++
 	t.failures.recordFailure(assignment, now)
-}
-
-// useAttempt counts the failed start of a batch task, unless its time is zero. If that was the last
-// attempt that the job allows, it marks the task so that no node starts it again.
-func (t *Tasks) useAttempt(assignment *record.Assignment, failedStart time.Time) {
-	job := t.index.Job(assignment.Key.Job)
-	isRetried := job.Lifecycle().Batch && !job.Lifecycle().AtMostOnce
-	if !isRetried {
-		return
-	}
-
-	used := assignment.UsedAttempts.With(failedStart)
-	assignment.UsedAttempts = used
-	if assignment.State == api.Failed && !assignment.NoRestart && used.ReachLimitOf(job) {
-		assignment.NoRestart = true
-		assignment.SetReason(reason.New(reason.OutOfAttempts, used.Count, assignment.Reason))
-	}
 }
 
 // adopt rebuilds a slot's lost record from the labels of its container.

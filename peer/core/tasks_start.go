@@ -47,16 +47,16 @@ func (t *Tasks) startFlow(start action.Start, body func(*taskFlow, *runtime.Spec
 func (f *taskFlow) launch(spec *runtime.Spec) {
 	driver := f.job.Spec.Driver
 	if !f.tasks.machine.hasDriver(driver) {
-		f.reportStartError(errors.New("node has no driver " + driver))
+		f.reportStartError(errors.New("node has no driver " + driver), nil)
 		return
 	}
 
 	if err := f.checkPreStart(); err != nil {
-		f.reportStartError(err)
+		f.reportStartError(err, nil)
 		return
 	}
 	if err := f.checkStart(); err != nil {
-		f.reportStartError(err)
+		f.reportStartError(err, nil)
 		return
 	}
 
@@ -74,13 +74,13 @@ func (f *taskFlow) launch(spec *runtime.Spec) {
 	container, err := f.runContainer(spec)
 	f.stopProgressTracking()
 	if err != nil {
-		f.reportStartError(err)
+		f.reportStartError(err, nil)
 		return
 	}
 
 	if len(postStartHooks) > 0 {
 		if err := f.postStart(action.Container{Driver: driver, Container: *container}, postStartHooks); err != nil {
-			f.reportStartError(err)
+			f.reportStartError(err, container)
 			return
 		}
 	}
@@ -139,8 +139,8 @@ func (f *taskFlow) runContainer(spec *runtime.Spec) (*runtime.Container, error) 
 }
 
 // reportStartError writes the error of a start to the slot's record. It writes nothing if the start merely has to wait or
-// is no longer wanted.
-func (f *taskFlow) reportStartError(err error) {
+// is no longer wanted. The container is nil unless the program has begun to run.
+func (f *taskFlow) reportStartError(err error, container *runtime.Container) {
 	if f.unwanted || isTransientStartError(err) {
 		return // the next tick reports what the task is waiting for, if it is still wanted
 	}
@@ -164,6 +164,9 @@ func (f *taskFlow) reportStartError(err error) {
 
 	if report.Failed && !report.NoPlatform {
 		report.FailedStart = f.Now
+	}
+	if f.job.Lifecycle().Batch {
+		report.Container = container // a program that has run uses an attempt
 	}
 	f.tasks.report(report, f.Now)
 }
@@ -355,7 +358,10 @@ func (t *Tasks) RestartTask(
 	}
 
 	start := action.Start{Key: key, Epoch: epoch, Restarts: current.Restarts + 1, Why: "on request"}
-	t.table.updateSlot(key, epoch, now, func(assignment *record.Assignment) { markStarting(assignment, start) })
+	t.table.updateSlot(key, epoch, now, func(assignment *record.Assignment) {
+		assignment.UsedAttempts = assignment.UsedAttemptsAt(t.index.Job(key.Job), now)
+		markStarting(assignment, start)
+	})
 
 	restart := t.startFlow(start, func(f *taskFlow, spec *runtime.Spec) { f.restart(container, grace, spec) })
 	restart.restarted = current

@@ -42,7 +42,7 @@ func (f *forecast) decideSpecialCases(t *displacedTask) {
 	switch {
 	case t.job.Lifecycle().Global:
 		t.setOutcome(api.FateEnds, lacksNothing, reason.New(reason.LossGlobal))
-	case t.job.Lifecycle().AtMostOnce:
+	case t.job.MustNotRepeat(f.AssignmentOf(t.Key)):
 		t.setOutcome(api.FateEnds, lacksNothing, reason.New(reason.LossAtMostOnce))
 	case oldInstanceSurvives:
 		t.setOutcome(api.FateUnknown, lacksNothing, reason.New(reason.LossReplaced, f.NameOf(earlier.Node)))

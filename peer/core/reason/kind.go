@@ -80,6 +80,7 @@ var publicCodes = map[Code]api.ReasonCode{
 	LacksPort:            api.ReasonLacksPort,
 	NotRestarted:         api.ReasonNotRestarted,
 	OutOfAttempts:        api.ReasonMaxAttempts,
+	StartsKeepFailing:    api.ReasonMaxAttempts,
 	PastTimeLimit:        api.ReasonTimeLimit,
 	ReplacedSoon:         api.ReasonNotYetReplaced,
 	Migrating:            api.ReasonCopiesData,

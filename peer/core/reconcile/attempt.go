@@ -127,6 +127,16 @@ func (s *State) startIfReady(
 		const why = "the job has changed, and this node no longer has the task's original specification"
 		return []action.Action{abandonAttempt(key, attempt, containers, why)}
 	}
+
+	// A batch task that was interrupted gets a new attempt, so that the output of two tries is never mixed.
+	hasRun := container != nil || !attempt.StartedAt.IsZero()
+	if restart, ok := start[0].(action.Start); ok && hasRun && s.Jobs.Get(key.Job).Lifecycle().Batch {
+		report := action.Report{Key: key, Epoch: attempt.Epoch(), State: api.Stopped, Reason: restart.Why}
+		if container != nil {
+			report.Container = &container.Container
+		}
+		return []action.Action{report}
+	}
 	return start
 }
 

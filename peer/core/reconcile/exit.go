@@ -50,13 +50,22 @@ func (s *State) reconcileExited(key record.SlotKey, attempt *record.Assignment, 
 	}
 
 	// A service that always restarts treats a restart of the host like any other exit.
-	alwaysRestarts := !job.Lifecycle().Batch && job.Spec.Restart.Policy == "always"
-	if container.Interrupted && !alwaysRestarts {
+	if container.Interrupted && !alwaysRestarts(job) {
 		return []action.Action{s.handleInterruption(key, attempt, container)}
+	}
+
+	// The fence may have stopped a batch task. A new attempt must wait for the lease, or it could supersede a failover.
+	isRetried := job.Lifecycle().Batch && !job.Lifecycle().AtMostOnce
+	if isRetried && container.ExitCode != 0 && !s.mayKeepWriting(key) {
+		return s.awaitQuorum(key, attempt, container)
 	}
 
 	exit := s.ordinaryExit(job, attempt, container)
 	return s.handleExit(key, attempt, container, exit)
+}
+
+func alwaysRestarts(job *record.Job) bool {
+	return !job.Lifecycle().Batch && job.Spec.Restart.Policy == "always"
 }
 
 // restartSidecar returns the action that starts a sidecar again, in the new network namespace of its owner.
@@ -77,8 +86,9 @@ func (s *State) ordinaryExit(job *record.Job, attempt *record.Assignment, contai
 	}
 
 	// An exit whose restart is pending was judged already, and without a lease the fence has stopped the task.
-	programFailed := exit.code != 0 && exit.spontaneous
-	if programFailed && !attempt.RestartPending() && s.mayKeepWriting(attempt.Key) {
+	needsRestart := exit.code != 0 || alwaysRestarts(job)
+	usesAttempt := needsRestart && exit.spontaneous && !container.Interrupted && !attempt.OnRebalanceTrial()
+	if usesAttempt && !attempt.RestartPending() && s.mayKeepWriting(attempt.Key) {
 		exit.failedStart = container.StartedAt
 	}
 
@@ -137,7 +147,7 @@ func (s *State) applyRestartPolicy(key record.SlotKey, attempt *record.Assignmen
 	restarts := consecutiveRestarts(attempt, exitedAt)
 	decision := runtime.AfterExit(job.Spec, exit.code, restarts)
 
-	used := attempt.UsedAttempts.With(exit.failedStart)
+	used := attempt.UsedAttemptsAt(job, exitedAt).With(exit.failedStart)
 	if decision.State == api.Running && used.ReachLimitOf(job) {
 		decision.State = api.Failed
 	}
@@ -156,8 +166,8 @@ func (s *State) applyRestartPolicy(key record.SlotKey, attempt *record.Assignmen
 	}
 
 	message := fmt.Sprintf("%s, restarting in %s (%d of %d)", exit.why, decision.Delay, restarts+1, job.Spec.Restart.Attempts)
-	if limit := job.Spec.MaxAttempts; limit > 0 {
-		message = fmt.Sprintf("%s, restarting in %s (attempt %d of %d)", exit.why, decision.Delay, used.Count+1, limit)
+	if limit := job.Spec.MaxRestarts; limit > 0 {
+		message = fmt.Sprintf("%s, restarting in %s (%d of %d)", exit.why, decision.Delay, max(used.Count, 1), limit)
 	}
 	if attempt.RestartPending() && attempt.Reason == message {
 		return nil // already reported

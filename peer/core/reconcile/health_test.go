@@ -95,7 +95,7 @@ func TestReconcileHealth(t *testing.T) {
 		{"stopped: the policy is never to restart", func(w *localWorld) { stopped(w, 0); w.job.Spec.Restart.Policy = "no" },
 			[]string{"report web.0@2 failed: unhealthy: GET :80/: 503 [c2] (failed)"}},
 		{"stopped: a batch task that obeys is not complete", func(w *localWorld) { stopped(w, 0); w.job.Spec.Type = api.BatchJob },
-			[]string{"report web.0@2 starting: unhealthy: GET :80/: 503, restarting in 1s (1 of 3) [c2]"}},
+			[]string{"report web.0@2 failed: unhealthy: GET :80/: 503 [c2] (failed)"}},
 		{"a batch task was complete before it was told to stop", func(w *localWorld) {
 			stopped(w, 0)
 			w.job.Spec.Type, w.StopRequested = api.BatchJob, nil
@@ -103,7 +103,7 @@ func TestReconcileHealth(t *testing.T) {
 		{"an earlier run of the agent may have told it to stop", func(w *localWorld) {
 			stopped(w, 0)
 			w.job.Spec.Type, w.StopRequested, w.Containers[0].Labels.Boot = api.BatchJob, nil, "old"
-		}, []string{"report web.0@2 starting: unhealthy: GET :80/: 503, restarting in 1s (1 of 3) [c2]"}},
+		}, []string{"report web.0@2 failed: unhealthy: GET :80/: 503 [c2] (failed)"}},
 		{"it ran for long and worked for a moment: earlier restarts count", func(w *localWorld) {
 			a := stopped(w, 143)
 			a.Restarts, a.StartedAt = 3, w.Now.Add(-2*record.SteadyAfter)

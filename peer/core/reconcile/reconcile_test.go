@@ -293,14 +293,14 @@ func TestReconcileOwn(t *testing.T) {
 		{"exited, and the policy is never to restart", func(w *localWorld) { exited(1, 0)(w); w.job.Spec.Restart.Policy = "no" },
 			[]string{"report web.0@2 failed: exited with code 1 [c2] (failed) (over)"}},
 		{"batch: exited with code 0", batch(exited(0, 0)), []string{"report web.0@2 complete: exited with code 0 [c2]"}},
-		{"batch: exited with code 1", batch(exited(1, time.Second)), []string{"start web.0@2 (restarts 1)"}},
+		{"batch: exited with code 1", batch(exited(1, time.Second)), []string{"report web.0@2 failed: exited with code 1 [c2] (failed)"}},
 		{"batch: interrupted by a shutdown, and exited with code 0",
 			batch(func(w *localWorld) { exited(0, 0)(w); w.Containers[0].Interrupted = true }),
-			[]string{"start web.0@2 (restarts 1)"}},
+			[]string{"report web.0@2 stopped: interrupted by a restart of the host or Docker [c2]"}},
 		{"batch: interrupted by a shutdown, and no restarts are left", batch(func(w *localWorld) {
 			exited(143, 0)(w)
 			w.Slots[w.job.Slot(0)].Restarts, w.Containers[0].Interrupted = 3, true
-		}), []string{"start web.0@2 (restarts 4)"}},
+		}), []string{"report web.0@2 stopped: interrupted by a restart of the host or Docker [c2]"}},
 		{"batch: interrupted by a shutdown, and the policy is never to restart", batch(func(w *localWorld) {
 			exited(0, 0)(w)
 			w.job.Spec.Restart.Policy, w.Containers[0].Interrupted = "no", true
@@ -539,8 +539,8 @@ func TestReconcileSuperseded(t *testing.T) {
 		{"batch: the old copy on this node stops before the new one starts",
 			func(w *localWorld) { batch(w); old(w); w.record(2, me, api.Accepted) },
 			[]string{"stop web.0@1: superseded [c1] (grace 4s)"}},
-		{"batch: the old copy on this node stops before the new one is restarted", func(w *localWorld) {
-			batch(w)
+		{"stop-first: the old copy on this node stops before the new one is restarted", func(w *localWorld) {
+			w.job.Spec.Update.Order = api.StopFirst
 			old(w)
 			w.running(2, "c2")
 			w.held("c2", 2, runtime.Exited)

@@ -93,7 +93,7 @@ func (s *State) whyNetworkLost(key record.SlotKey, attempt *record.Assignment, c
 	if spec.NetworkOf() == "" {
 		return nil // not a sidecar
 	}
-	if job.Lifecycle().AtMostOnce {
+	if job.MustNotRepeat(attempt) {
 		return nil // the task could not be restarted
 	}
 

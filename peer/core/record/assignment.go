@@ -79,7 +79,7 @@ type Assignment struct {
 
 	// Crashes is the latest series of crashes of the slot's task.
 	Crashes Crashes `json:"crashes,omitzero"`
-	// UsedAttempts counts the failures of a batch task in this run.
+	// UsedAttempts counts the failures of a batch task in this run, or those of a service that limits its restarts.
 	UsedAttempts UsedAttempts `json:"used_attempts,omitzero"`
 	// Preemptions is the latest series of preemptions of the slot's task.
 	Preemptions Preemptions `json:"preemptions,omitzero"`
@@ -94,7 +94,7 @@ type Assignment struct {
 	ReplicationKind reason.Kind `json:"not_copied_code,omitempty"`
 
 	// NoRestart is set when a service's task has exited and will not restart until the job's template changes. After a successful exit, the
-	// state is Stopped. A batch task sets it only when it exceeds its time limit or uses up its attempts.
+	// state is Stopped. A batch task sets it only when it exceeds its time limit or has no attempts left.
 	NoRestart bool `json:"over,omitempty"`
 	// Declined means that the award was refused: the attempt has not run and never will.
 	Declined bool `json:"declined,omitempty"`

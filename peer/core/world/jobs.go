@@ -107,6 +107,12 @@ func (w *World) StillRuns(job *record.Job) (runs, known bool) {
 	return false, uncertainSlots == 0
 }
 
+// HasLostRun reports whether the task, which may be nil, belongs to the current scheduled run and has failed with its node. No record
+// says so: if the node was only cut off, it returns with the true result.
+func (w *World) HasLostRun(job *record.Job, task *record.Assignment) bool {
+	return task.IsOnlyTry(job) && !task.State.Final() && w.Condition(job, task.Key) == WillNotRun
+}
+
 // Images returns the images of the current and previous versions of all jobs in the cluster, including stopped jobs. It
 // fails if the list might be incomplete, in which case the caller must not remove any image.
 func (w *World) Images() ([]string, error) {

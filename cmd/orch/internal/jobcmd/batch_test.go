@@ -21,7 +21,7 @@ func withBatch() *clitest.Fake {
 
 func TestBatchWarnings(t *testing.T) {
 	for line, want := range map[string]string{
-		"run -d --type batch --restart on-failure:1 alpine":  "limits restarts per node only",
+		"run -d --type batch --restart on-failure:1 alpine":  "",
 		"run -d --type batch --max-parallel 2 alpine":        "--max-parallel applies only to updates",
 		"run -d --restart on-failure:1 --max-parallel 2 app": "",
 		"update -d parts -e A=1":                             "restarts batch job parts from the beginning, repeating 42 tasks",

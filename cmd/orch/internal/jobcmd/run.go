@@ -44,7 +44,8 @@ Unsupported docker run flags, such as --dns, are ignored with a warning. A servi
 all its tasks have run for the --stable duration. For a batch job, the command waits until the job is complete.
 
 A task that fails is retried on another node. If it fails on three nodes, or on every eligible
-node, the command prints the reason and exits with code 6.
+node, the command prints the reason and exits with code 6. A batch task is tried three times,
+and a scheduled run once; see --max-attempts.
 
 With --schedule, the job runs at the given times, and the command does not wait. A run is skipped
 if the previous run is still in progress. If runs were missed because no node was up, only the

@@ -40,6 +40,7 @@ func TestRunMakesTheJobThatTheFlagsAskFor(t *testing.T) {
 				j.Ports = []api.Port{{Target: 8080, Published: 80, Protocol: "tcp", Mode: "host"},
 					{Target: 53, Published: 53, Protocol: "udp", Mode: "host"}}
 				j.Restart = api.Restart{Policy: "on-failure", Attempts: 5}
+				j.MaxRestarts = 5
 				j.StopTimeout, j.StartTimeout, j.FailoverAfter = api.Duration(20*time.Second),
 					api.Duration(time.Minute), api.Duration(90*time.Second)
 			})},

@@ -54,6 +54,7 @@ func TestUpdate(t *testing.T) {
 		"update web -- sh -c exit": {func(j *api.Job) { j.Command = []string{"sh", "-c", "exit"} }, true},
 		"update web --restart on-failure:5": {func(j *api.Job) {
 			j.Restart = api.Restart{Policy: "on-failure", Attempts: 5}
+			j.MaxRestarts = 5
 		}, false},
 		"update web -l team=blue --max-parallel 3 -n 2": {func(j *api.Job) {
 			j.Labels = map[string]string{"team": "blue"}

@@ -128,8 +128,9 @@ func (*Flags) setAutoscale(job *api.Job, settings string) error {
 	return nil
 }
 
-// setRestart applies --restart, whose value is POLICY or on-failure:ATTEMPTS.
+// setRestart applies --restart, whose value is POLICY or on-failure:RESTARTS.
 func (*Flags) setRestart(job *api.Job, restart string) error {
+	job.MaxRestarts = 0
 	if restart == "unless-stopped" { // a job that was stopped stays so with any policy
 		job.Restart.Policy = "always"
 		return nil
@@ -144,6 +145,7 @@ func (*Flags) setRestart(job *api.Job, restart string) error {
 		return exit.Usagef("invalid --restart %q: must be one of always, on-failure, on-failure:N, no", restart)
 	}
 	job.Restart.Attempts = n
+	job.MaxRestarts = n
 	return nil
 }
 

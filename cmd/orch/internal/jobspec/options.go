@@ -51,7 +51,7 @@ var options = []option{
 
 	// When tasks start and stop.
 	parsedFlag("restart", "always",
-		"always, on-failure[:N] or no\nthe `POLICY` applies when a task exits; with no, the tasks of a batch job run at most once",
+		"always, on-failure[:N] or no\nthe `POLICY` applies when a task exits; N limits its restarts on all nodes; with no, the tasks of a batch job run at most once",
 		(*Flags).setRestart),
 	flag("stop-timeout", Seconds(0), "time allowed to stop (default 10s)\nthe task is then killed",
 		func(j *api.Job, v Seconds) { j.StopTimeout = api.Duration(v) }),
@@ -71,8 +71,8 @@ var options = []option{
 		func(j *api.Job, v string) { j.TimeZone = v }),
 	flag("time-limit", Seconds(0), "maximum duration of a batch task\nthe task is then stopped and fails; 0 means no limit",
 		func(j *api.Job, v Seconds) { j.TimeLimit = api.Duration(v) }),
-	flag("max-attempts", 0, "maximum attempts per batch task\nretries stop after `N` failures in one run; 0 means no limit",
-		func(j *api.Job, v int) { j.MaxAttempts = v }),
+	flag("max-attempts", 0, "maximum attempts per batch task\nretries stop after `N` failures in one run (default 3, or 1 with --schedule); 0 means no limit",
+		func(j *api.Job, v int) { j.MaxAttempts = cmp.Or(v, api.UnlimitedAttempts) }),
 
 	// Ports, mounts and namespaces.
 	together((*Flags).setPorts,

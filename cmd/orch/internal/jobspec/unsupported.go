@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
@@ -70,10 +69,6 @@ func (f *Flags) BatchWarnings(job api.Job) (lines []string) {
 		return nil
 	}
 
-	if restart := valueOf[string](f, "restart"); strings.HasPrefix(restart, "on-failure:") && job.MaxAttempts == 0 {
-		lines = append(lines, "--restart "+restart+" limits restarts per node only: a batch task is then rescheduled "+
-			"until it succeeds. Use --max-attempts to limit the total, or --restart no to run it once")
-	}
 	if f.Given("max-parallel") {
 		lines = append(lines, "--max-parallel applies only to updates: a batch job runs as many tasks at once as fit. "+
 			"Limit them with --max-per-node or --cpus")

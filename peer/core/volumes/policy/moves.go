@@ -151,11 +151,8 @@ func (r MoveRules) SlotsNeeding(primary *record.Volume) []record.SlotKey {
 // IsRunningAtMostOnce reports whether the slot has an active task that runs at most once, and therefore must not be
 // stopped.
 func (r MoveRules) IsRunningAtMostOnce(job *record.Job, key record.SlotKey) bool {
-	if !job.Lifecycle().AtMostOnce {
-		return false
-	}
 	attempt := r.slotRecord(key)
-	if attempt == nil || attempt.State.Final() {
+	if attempt == nil || attempt.State.Final() || !job.MustNotRepeat(attempt) {
 		return false
 	}
 	return r.facts.Node(attempt.Owner()).Up()
