@@ -305,7 +305,7 @@ func (au *Auctioneer) lotSlot(
 		Pin:        au.table.encodedRecord(pinRecordKey),
 	}
 	if assignment != nil {
-		entry.Failures = failuresToCarryOver(assignment, w.Now)
+		entry.Failures = failuresToCarryOver(job, assignment, w.Now)
 		entry.Record = au.table.encodedRecord(key.TableKey())
 		if w.Node(assignment.Owner()).IsHostDown() {
 			entry.HostDown = assignment.Owner()
@@ -314,8 +314,13 @@ func (au *Auctioneer) lotSlot(
 	return entry
 }
 
-// failuresToCarryOver returns the assignment's failure count, or 0 if its task has since run stably.
-func failuresToCarryOver(assignment *record.Assignment, now time.Time) int {
+// failuresToCarryOver returns the assignment's failure count, or 0 if its task has since run stably. A restarted batch job
+// starts from 0 too, so that its few attempts do not wait for the backoff of the earlier ones.
+func failuresToCarryOver(job *record.Job, assignment *record.Assignment, now time.Time) int {
+	if job.Lifecycle().Batch && !assignment.IsUpToDate(job) {
+		return 0
+	}
+
 	ranLongEnough := !assignment.StartedAt.IsZero() && now.Sub(assignment.StartedAt) >= record.SteadyAfter
 	if ranLongEnough && assignment.State != api.Failed {
 		return 0

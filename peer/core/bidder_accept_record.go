@@ -23,7 +23,7 @@ func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict biddi
 	previous := bd.index.Slot(offer.key)
 	if previous != nil {
 		notePredecessor(w, job, assignment, previous)
-		bd.inheritHistory(assignment, previous, w.Now)
+		bd.inheritHistory(job, assignment, previous, w.Now)
 		assignment.Stacked = stacksByUpdate(w, job, assignment, previous)
 		assignment.AtNodeLimit = verdict.AtNodeLimit && previous.IsHealthy()
 	}
@@ -137,7 +137,7 @@ func (bd *Bidder) newAssignment(w *world.World, offer *slotOffer, verdict biddin
 }
 
 // inheritHistory copies anonymous volumes, used attempts, recent crashes and recent preemptions from a slot's previous assignment.
-func (bd *Bidder) inheritHistory(assignment, previous *record.Assignment, now time.Time) {
+func (bd *Bidder) inheritHistory(job *record.Job, assignment, previous *record.Assignment, now time.Time) {
 	if previous.Owner() == bd.cfg.ID && !previous.Declined {
 		// The slot stays on this node. Keep track of its anonymous volumes even if this attempt never runs.
 		assignment.AnonymousVolumes = previous.AnonymousVolumes
@@ -152,7 +152,7 @@ func (bd *Bidder) inheritHistory(assignment, previous *record.Assignment, now ti
 
 	// A restart of the job changes the hash, and so gives the task all of its attempts again.
 	if sameVersion && bd.faults.Bug != planted.ForgetsAttempts {
-		assignment.UsedAttempts = previous.UsedAttempts
+		assignment.UsedAttempts = previous.UsedAttemptsAt(job, now)
 	}
 
 	if previous.Preemptions.RecentCount(now) > 0 {

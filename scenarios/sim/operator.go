@@ -44,8 +44,6 @@ func specOf(name string, replicas, version int) api.Job {
 		j.Type, j.Restart.Policy = api.BatchJob, "on-failure"
 	case jobFailing:
 		j.Type = api.BatchJob
-		j.Restart.Attempts = 1
-		j.MaxAttempts = failingAttempts
 	case jobScheduled:
 		j.Type, j.Schedule = api.BatchJob, "1 0 1 1 *"
 	case "once":

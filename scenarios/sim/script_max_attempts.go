@@ -10,7 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// jobFailing is a batch job whose tasks always fail. Its attempts take more than one epoch.
+// jobFailing is a batch job whose tasks always fail. It has the default number of attempts.
 const (
 	jobFailing      = "batch-failing"
 	failingAttempts = 3

@@ -234,7 +234,7 @@ func (s *Sim) misplacedSlot(agents []*agent, j *record.Job, i int, have []*runti
 		// Gossip says that its node is alive, and no other node can know better.
 	case k.Job == "once" && s.spent(agents, rec, len(have)):
 		// Its one attempt is over, or may be.
-	case len(have) == 0 && s.usedAllAttempts(rec):
+	case len(have) == 0 && (s.usedAllAttempts(rec) || s.lostOnlyTry(agents, j, rec)):
 	case len(have) == 0 && s.waitsForRemoval(agents, j, k):
 	case batch(k.Job):
 		return "unfinished: " + k.String() + " " + stateOf(rec)

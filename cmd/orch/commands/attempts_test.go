@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
@@ -142,5 +143,150 @@ func TestMaxAttemptsInADeploy(t *testing.T) {
 		o.orch(deploy("2"), exit.Failed, "no attempts left (2 failed)")
 		o.WantStarts(began, 4, "a deploy and its repetition")
 		o.orch(deploy("3"), exit.Failed, "no attempts left (3 failed)")
+	})
+}
+
+func TestDefaultAttempts(t *testing.T) {
+	asOperator(t, func(t *testing.T, o *operator) {
+		began := o.Now()
+		o.orch("run --type batch --name work bad", exit.Failed, "no attempts left (3 failed)")
+		o.orch("inspect work.0 --format {{.Attempt}}/{{.Restarts}}", exit.Done).WantOut(t, "work.0@3/0\n")
+		o.Pass(time.Minute)
+		o.WantStarts(began, 3, "a batch task")
+
+		began = o.Now()
+		o.orch("update work --restart on-failure:4", exit.Failed, "no attempts left (5 failed)")
+		o.WantStarts(began, 2, "the same task with four restarts")
+
+		began = o.Now()
+		o.orch("run --schedule @yearly --name mails bad", exit.Done)
+		o.orch("restart mails", exit.Failed)
+		o.printsSoon("status", "the run of job mails")
+		o.Pass(time.Minute)
+		o.WantStarts(began, 1, "a scheduled run")
+
+		began = o.Now()
+		o.orch("run -d --type batch --name patient --max-attempts 0 bad", exit.Done)
+		o.Within(2*time.Minute, "a task without a limit is retried", o.StartsReach(began, 5))
+	})
+}
+
+func TestFailingStartsEndOnlyBatchTasks(t *testing.T) {
+	asOperator(t, func(t *testing.T, o *operator) {
+		o.Script(fake.Behaviour{StartErr: errors.New("no such program")})
+		o.orch("run --type batch --name typo v1", exit.Failed, "will be retried")
+		o.orch("run -d --type batch --name huge --reserve-cpu 1000 v1", exit.Done)
+		o.orch("run -d --name web --restart on-failure:1 v1", exit.Done)
+		wantOver := func(want map[string]string) {
+			t.Helper()
+			for task, over := range want {
+				o.orch("inspect --format {{.Over}} "+task, exit.Done).WantOut(t, over+"\n")
+			}
+		}
+
+		o.Pass(9 * time.Minute)
+		wantOver(map[string]string{"typo.0": "false"})
+		o.Pass(7 * time.Minute)
+		wantOver(map[string]string{"typo.0": "true", "huge.0": "false", "web.0": "false"})
+		o.printsSoon("ps typo", "could not be started for ten minutes")
+
+		o.Script(fake.Behaviour{Ends: true, RunFor: time.Second})
+		o.orch("restart typo", exit.Done)
+	})
+}
+
+func TestScheduledRunStartsOnce(t *testing.T) {
+	const lost = "the run of job mails"
+	for name, disturb := range map[string]func(o *operator, owner *peertest.Node){
+		"crash": func(o *operator, owner *peertest.Node) {
+			o.Crash(owner)
+			o.printsSoon("status", lost)
+			o.orch("wait --for complete mails", exit.Failed)
+		},
+		"reboot": func(o *operator, owner *peertest.Node) {
+			o.Crash(owner)
+			owner.Start()
+			o.printsSoon("status", lost)
+			o.orch("wait --for complete mails", exit.Failed)
+		},
+		"cut off, and still running": func(o *operator, owner *peertest.Node) {
+			o.Split(o.Rest(owner), []*peertest.Node{owner})
+			o.printsSoon("status", lost)
+			o.Heal()
+			o.printsSoon("ps mails", "running")
+			o.orch("wait --for complete mails", exit.Done)
+		},
+		"cut off, and complete": func(o *operator, owner *peertest.Node) {
+			o.Split(o.Rest(owner), []*peertest.Node{owner})
+			o.Pass(4 * time.Minute)
+			o.Heal()
+			o.printsSoon("inspect mails.0 --format {{.State}}", "complete")
+		},
+		"drain": func(o *operator, owner *peertest.Node) {
+			o.orch("node drain -d "+owner.Name, exit.Done)
+			o.orch("wait --for complete mails", exit.Done)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			asOperator(t, func(t *testing.T, o *operator) {
+				began := o.Now()
+				disturb(o, o.beginRun(""))
+				o.Pass(time.Minute)
+				o.WantStarts(began, 1, "the run")
+			})
+		})
+	}
+}
+
+func TestLostRunWithMoreAttemptsIsReplaced(t *testing.T) {
+	asOperator(t, func(t *testing.T, o *operator) {
+		o.Crash(o.beginRun("--max-attempts 2"))
+		o.orch("wait --for complete mails", exit.Done)
+	})
+}
+
+// beginRun starts a scheduled run that takes three minutes, and returns its node. The operator then uses another node.
+func (o *operator) beginRun(flags string) *peertest.Node {
+	o.Script(fake.Behaviour{Ends: true, RunFor: 3 * time.Minute})
+	o.orch("run --schedule @yearly --name mails "+flags+" v1", exit.Done)
+	o.orch("restart -d mails", exit.Done)
+	o.runs("mails", "v1")
+	o.Pass(5 * time.Second)
+
+	owner := o.OwnerOf("mails.0")
+	o.node = o.Rest(owner)[0]
+	return owner
+}
+
+func TestMaxRestartsOfAService(t *testing.T) {
+	asOperator(t, func(t *testing.T, o *operator) {
+		o.Script(fake.Behaviour{Ends: true, RunFor: 30 * time.Second, ExitCode: 1})
+		began := o.Now()
+		o.orch("run -d --name web --restart on-failure:3 v1", exit.Done)
+		o.Within(2*time.Minute, "the second restart", o.StartsReach(began, 3))
+		o.Pass(5 * time.Second)
+
+		lost := o.OwnerOf("web.0")
+		o.node = o.Rest(lost)[0]
+		o.Crash(lost)
+		o.printsSoon("ps web", "no attempts left (4 failed)")
+		o.Pass(5 * time.Minute)
+		o.WantStarts(began, 4+1, "four failures and a lost node")
+
+		o.Script(fake.Behaviour{Ends: true, RunFor: 11 * time.Minute, ExitCode: 1})
+		began = o.Now()
+		o.orch("update -d web --restart on-failure:1 -e A=1", exit.Done)
+		o.Pass(23 * time.Minute)
+		o.WantStarts(began, 3, "a task that runs for ten minutes each time")
+	})
+}
+
+func TestUpdateWithMaxRestartsRollsBack(t *testing.T) {
+	asOperator(t, func(t *testing.T, o *operator) {
+		for _, order := range []string{"start-first", "stop-first"} {
+			o.orch("run --restart on-failure:1 --name "+order+" --update-order "+order+" v1", exit.Done)
+			o.orch("update --image bad "+order, exit.Failed, "rolled back")
+			o.runs(order, "v1")
+		}
 	})
 }

@@ -103,7 +103,7 @@ func lostChange(w *world.World, job *record.Job) *record.Job {
 func failedRunEvent(w *world.World, job *record.Job) (Event, bool) {
 	name := job.Spec.Name
 	if task := failedTask(w, job); task != nil {
-		return newEvent(failedRunAlert(job, task), name, task.Key.Incarnation), true
+		return newEvent(failedRunAlert(w, job, task), name, task.Key.Incarnation), true
 	}
 
 	startedAt := lastUnfinishedRunStart(w, job)
@@ -142,7 +142,7 @@ func isScheduledOrAtMostOnce(j *record.Job) bool {
 func hasFailed(w *world.World, job *record.Job, task *record.Assignment) bool {
 	// An unfinished task that runs at most once counts as failed if its node is lost.
 	inCurrentRun := task.Key.Incarnation == job.Incarnation()
-	if inCurrentRun && job.Lifecycle().AtMostOnce && !task.State.Final() {
+	if inCurrentRun && job.MustNotRepeat(task) && !task.State.Final() {
 		return w.Condition(job, task.Key) == world.WillNotRun
 	}
 
@@ -218,7 +218,7 @@ func failedTask(w *world.World, job *record.Job) *record.Assignment {
 }
 
 // failedRunAlert builds the alert for a failed run of the job, given the assignment that failed.
-func failedRunAlert(job *record.Job, task *record.Assignment) api.Alert {
+func failedRunAlert(w *world.World, job *record.Job, task *record.Assignment) api.Alert {
 	// Suggest the logs only if the task ran and exited. A lost node cannot provide logs.
 	ran := task.Crashes.Ran || !task.StartedAt.IsZero()
 	exited := task.State.Final() || task.Failures > 0
@@ -228,16 +228,19 @@ func failedRunAlert(job *record.Job, task *record.Assignment) api.Alert {
 	}
 
 	since := cmp.Or(task.Crashes.First, task.FinishedAt)
-	alert := newJobAlert(api.AlertRunFailed, job, since, describeFailedRun(job, task), command)
+	alert := newJobAlert(api.AlertRunFailed, job, since, describeFailedRun(w, job, task), command)
 	alert.Task = task.Key.String()
 	return alert
 }
 
 // describeFailedRun returns the message about a run in which the given task failed or exceeded its time limit.
-func describeFailedRun(job *record.Job, task *record.Assignment) *reason.Reason {
+func describeFailedRun(w *world.World, job *record.Job, task *record.Assignment) *reason.Reason {
 	startedAt := timestamp(time.UnixMilli(task.Key.Incarnation))
 	if task.ReasonKind == reason.KindTimeLimit {
 		return reason.New(reason.RunTooLong, job.Spec.Name, startedAt)
+	}
+	if w.HasLostRun(job, task) {
+		return reason.New(reason.RunLost, job.Spec.Name, startedAt, w.NameOf(task.Owner()))
 	}
 	if task.RanOutOfAttempts() {
 		return withExit(reason.New(reason.RunOutOfAttempts, job.Spec.Name, startedAt), task.Crashes)

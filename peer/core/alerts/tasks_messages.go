@@ -84,7 +84,7 @@ func describeUnavailableTask(in Input, job *record.Job, task *record.Assignment)
 
 	if task.WillNotRestart(job) {
 		message := reason.New(reason.TaskStaysDown, slot, slot.Job)
-		if task.RanOutOfAttempts() {
+		if task.RanOutOfAttempts() && job.Lifecycle().Batch && task.UsedAttempts.FailingSince.IsZero() {
 			message = reason.New(reason.TaskOutOfAttempts, slot, task.UsedAttempts.Count, slot.Job)
 		}
 		return withExit(message, task.Crashes), fmt.Sprintf(reason.RunLogs, slot.Job)
@@ -165,7 +165,7 @@ func waitsForItsNode(w *world.World, job *record.Job, slot record.SlotKey) bool 
 // describeOutlook explains what will happen to the task if its node remains unreachable: it fails over, stays, or moves
 // after a delay.
 func describeOutlook(w *world.World, job *record.Job, slot record.SlotKey) *reason.Reason {
-	if job.Lifecycle().AtMostOnce {
+	if job.MustNotRepeat(w.AssignmentOf(slot)) {
 		return reason.New(reason.NotReplacedAtMostOnce)
 	}
 

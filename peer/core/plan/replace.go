@@ -26,7 +26,7 @@ type replacement struct {
 // replacementOf returns why the task of a served slot has to be replaced. The cause is zero if the task may stay.
 func replacementOf(w *world.World, job *record.Job, task *record.Assignment) replacement {
 	version := job.VersionForSlot(task.Key.Slot)
-	if job.Lifecycle().AtMostOnce {
+	if job.MustNotRepeat(task) {
 		return replacement{}
 	}
 	if policy.Anonymous(w).AwaitsMove(version, task.Key) {

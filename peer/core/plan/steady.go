@@ -67,7 +67,7 @@ func isSteady(w *world.World, job *record.Job) bool {
 
 // hasEndedForGood reports whether a task will not run again, whatever happens to its node.
 func hasEndedForGood(w *world.World, job *record.Job, task *record.Assignment) bool {
-	if !task.State.Final() || !task.IsUpToDate(job) || isFailedWorkerUpdate(job, task) {
+	if !task.State.Final() || !task.IsUpToDate(job) || isFinalFailedUpdate(job, task) {
 		return false
 	}
 	condition := w.Condition(job, task.Key)

@@ -56,7 +56,7 @@ func tallyOf(w *world.World, job *record.Job) tally {
 				slots.failedUpdates = append(slots.failedUpdates, attempt)
 			}
 		case world.WillNotRun:
-			if isFailedWorkerUpdate(job, task) {
+			if isFinalFailedUpdate(job, task) {
 				failed = append(failed, task)
 			}
 		}

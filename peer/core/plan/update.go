@@ -43,11 +43,13 @@ func planRollback(w *world.World, job *record.Job, slots tally) *action.RollBack
 	return nil
 }
 
-// isFailedWorkerUpdate reports whether the task has failed in the update of a single worker, which may be rolled back. That is due even
-// if the restart policy gives up on the task, because no old instance keeps running.
-func isFailedWorkerUpdate(job *record.Job, task *record.Assignment) bool {
-	failedAlone := task.State == api.Failed && task.ReplacedHash != "" && task.OldInstance == nil
-	return failedAlone && world.RunsAlone(&job.Spec, nil) && job.MayRollBack()
+// isFinalFailedUpdate reports whether a task that will not be restarted has failed in an update that may be rolled back. That is so if it
+// has used up its restarts, or is a single worker, for which no old instance keeps running.
+func isFinalFailedUpdate(job *record.Job, task *record.Assignment) bool {
+	if task.State != api.Failed || task.ReplacedHash == "" || !job.MayRollBack() {
+		return false
+	}
+	return task.RanOutOfAttempts() || task.OldInstance == nil && world.RunsAlone(&job.Spec, nil)
 }
 
 // failedPull returns a stand-in for the failed attempt of a single worker's update whose image no node can pull, or nil. There is no real

@@ -110,7 +110,7 @@ func taskSummary(w *world.World, job *record.Job, key record.SlotKey) api.Task {
 	task.TemplateHash = assignment.Hash
 	task.Unproven = assignment.BlocksUpdate(job)
 	task.Health = string(assignment.Health)
-	task.Over = assignment.WillNotRestart(job)
+	task.Over = assignment.WillNotRestart(job) || w.HasLostRun(job, assignment)
 	if task.State != api.Lost {
 		task.Unknown = whyStateUnknown(w, job, assignment).String()
 	}

@@ -47,7 +47,7 @@ func whyNotReplaced(w *world.World, job *record.Job, key record.SlotKey) *reason
 	if !assignment.State.Live() {
 		return whyOldInstanceStays(w, job, assignment)
 	}
-	if job.Lifecycle().AtMostOnce && ShouldReplace(w, job, key) {
+	if job.MustNotRepeat(assignment) && ShouldReplace(w, job, key) {
 		return reason.New(reason.StaysAtMostOnce)
 	}
 

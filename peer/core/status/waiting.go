@@ -99,11 +99,11 @@ func AuctionID(w *world.World, key record.SlotKey) string {
 // whyBlockedByAtMostOnce explains why a task is not being started, if the cause is that it must never run twice. Otherwise
 // it returns nil.
 func whyBlockedByAtMostOnce(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
-	if !job.Lifecycle().AtMostOnce {
+	assignment := w.AssignmentOf(key)
+	if !job.Lifecycle().AtMostOnce && !w.HasLostRun(job, assignment) {
 		return nil
 	}
 
-	assignment := w.AssignmentOf(key)
 	switch w.Condition(job, key) {
 	case world.Unserved: // no node has the task
 		return whyAwarderUnavailable(w, job)

@@ -55,10 +55,16 @@ func (w *World) Condition(job *record.Job, key record.SlotKey) Condition {
 		return Undecided
 	}
 
-	if task.State.Live() || mustExitFirst(w, job, task) || w.awaitsStopForFault(job, task) {
-		return conditionOfActive(w, job, key, task)
+	if !task.State.Live() && !mustExitFirst(w, job, task) && !w.awaitsStopForFault(job, task) {
+		return Unserved
 	}
-	return Unserved
+
+	// Where another task would be taken over, the only try of a scheduled run fails.
+	condition := conditionOfActive(w, job, key, task)
+	if task.IsOnlyTry(job) && (condition == Unserved || condition == Served && w.WhyDriverLost(job, task) != nil) {
+		return WillNotRun
+	}
+	return condition
 }
 
 // conditionOfActive implements [World.Condition] for a task that is recorded as starting, running or stopping. The
