@@ -77,7 +77,7 @@ func (r anonymousRig) wantAt(task, path, want string) int {
 func (r anonymousRig) after(node int) string { return r.Nodes[(node+1)%len(r.Nodes)].Name }
 
 func TestAnonymousVolumesOutlastUpdates(t *testing.T) {
-	const file = "\nservices: {db: {image: db, volumes: [/d], scale: %d, environment: {V: %q}}}"
+	const file = "\nservices: {db: {image: db, volumes: [/d], scale: %d, environment: {V: %q}, deploy: {update_config: {order: start-first}}}}"
 	for _, replicas := range []int{1, 4} {
 		t.Run(fmt.Sprint(replicas), func(t *testing.T) {
 			withAnonymous(t, func(t *testing.T, r anonymousRig) {
