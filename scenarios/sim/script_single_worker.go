@@ -11,6 +11,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
+// jobWorker is the only service with the default update order, so it stops first if it has one replica.
+const jobWorker = "api"
+
 // This script updates, restarts, drains and moves a service with one task and no ports. Its new instances may crash or never become
 // healthy. Two instances must never run at once, a bad version must be rolled back, and a failed move must end on the old node.
 var _ = register(Script{
@@ -19,20 +22,20 @@ var _ = register(Script{
 		p.Nodes = 3 + rng.IntN(2)
 		p.noise = noise{}
 		p.promises = promises{noCrashes: true, oneInstance: true}
-		p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 1)
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobWorker, 1)
 		at += 8 * time.Second
 
 		switch rng.IntN(4) {
 		case 0:
 			replaceWorkerOften(p, rng, at)
 		case 1:
-			p.addWrite(at, rng.IntN(p.Nodes), "spoil", "web", 0)
+			p.addWrite(at, rng.IntN(p.Nodes), "spoil", jobWorker, 0)
 		case 2:
 			p.checksHealth = true
-			p.addWrite(at, rng.IntN(p.Nodes), "neverhealthy", "web", 0)
+			p.addWrite(at, rng.IntN(p.Nodes), "neverhealthy", jobWorker, 0)
 		case 3:
-			p.addOf(at, "owner", "web", "failmoves", 0)
-			p.addOf(at, "owner", "web", []string{"drain", "moveworker"}[rng.IntN(2)], 0)
+			p.addOf(at, "owner", jobWorker, "failmoves", 0)
+			p.addOf(at, "owner", jobWorker, []string{"drain", "moveworker"}[rng.IntN(2)], 0)
 		}
 	},
 	steps: map[string]func(*Sim, *host, Step){
@@ -57,9 +60,9 @@ func replaceWorkerOften(p *Plan, rng *rand.Rand, at time.Duration) {
 	for range 8 {
 		switch do := []string{"put", "put", "restart", "drain", "moveworker"}[rng.IntN(5)]; do {
 		case "put", "restart":
-			p.addWrite(at, rng.IntN(p.Nodes), do, "web", 1)
+			p.addWrite(at, rng.IntN(p.Nodes), do, jobWorker, 1)
 		default:
-			p.addOf(at, "owner", "web", do, 0)
+			p.addOf(at, "owner", jobWorker, do, 0)
 		}
 		at += time.Duration(rng.Int64N(int64(8 * time.Second)))
 	}
