@@ -35,6 +35,9 @@ func specOf(name string, replicas, version int) api.Job {
 	j.StartTimeout = api.Duration(20 * time.Second)
 	j.StopTimeout = api.Duration(time.Second)
 	j.Image = "fetched"
+	if name != jobWorker {
+		j.Update.Order = api.StartFirst // the scripts of updates expect an overlap, also with one replica
+	}
 	switch name {
 	case "freeze":
 		j.OnPartition = "freeze"
