@@ -48,6 +48,8 @@ const (
 	KeyReused       Code = "key_reused"       // the idempotency key was already used for a different request
 	NotReady        Code = "not_ready"        // the node is starting or stopping
 	ClockOff        Code = "clock_off"        // the node's clock is too far out of sync with the other nodes
+	TooFewNodes     Code = "too_few_nodes"    // the node reaches too few nodes to record the start of a job that runs at most once
+	NotStored       Code = "not_stored"       // no disk has stored the change yet; it may still take effect
 	NodeUnreachable Code = "node_unreachable" // the responding node cannot reach the node that must handle the request
 	TooLarge        Code = "too_large"        // the body or the job is too large
 	TableFull       Code = "table_full"       // the cluster state has reached its record limit

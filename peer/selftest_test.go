@@ -637,8 +637,8 @@ func TestWriteWhileDiskBeginsToHang(t *testing.T) {
 
 		b.set(hungDisk, b.Nodes...)
 		written, err = b.victim.Agent.Submit(t.Context(), peertest.Container("second", "second", 1), api.WriteOptions{})
-		if err != nil || written.Disks != 0 {
-			t.Errorf("got %d disks and error %v, want a write that is accepted and on no disk", written.Disks, err)
+		if api.CodeOf(err) != api.NotStored {
+			t.Errorf("got %d disks and error %v, want %s", written.Disks, err, api.NotStored)
 		}
 	})
 }

@@ -143,8 +143,12 @@ func TestTaskFillsAllDisks(t *testing.T) {
 			if tt.outgrown {
 				outgrow(ctx, t, first, lab.Nodes()...)
 			}
-			if w, err := first.Service().Remove(ctx, "filler", api.WriteOptions{}); err != nil || w.Disks != tt.disks {
-				t.Fatalf("the removal is on %d disks, %v; want %d", w.Disks, err, tt.disks)
+			w, err := first.Service().Remove(ctx, "filler", api.WriteOptions{})
+			if tt.disks > 0 {
+				must(t, err)
+			}
+			if isNotStored := api.CodeOf(err) == api.NotStored; w.Disks != tt.disks || isNotStored != (tt.disks == 0) {
+				t.Fatalf("the removal is on %d disks, %v; want %d, and an error if that is none", w.Disks, err, tt.disks)
 			}
 			for _, n := range lab.Nodes() {
 				hasNone(ctx, t, n, "filler")
@@ -219,7 +223,9 @@ func outgrow(ctx context.Context, t *testing.T, through *lab.Node, full ...*lab.
 	grow := func() {
 		count++
 		_, err := through.Service().Submit(ctx, large(fmt.Sprintf("large-%d", count), 0), api.WriteOptions{})
-		must(t, err)
+		if api.CodeOf(err) != api.NotStored {
+			must(t, err)
+		}
 	}
 	for _, n := range full {
 		eventually(ctx, t, "the table of "+n.Name+" outgrows its reserve", patience, func(ctx context.Context) error {

@@ -60,6 +60,8 @@ var kinds = map[api.Code]struct {
 	api.KeyReused:       {http.StatusUnprocessableEntity, "the idempotency key was used for another request"},
 	api.NotReady:        {http.StatusServiceUnavailable, "the node is not ready"},
 	api.ClockOff:        {http.StatusServiceUnavailable, "the clock of the node is wrong"},
+	api.TooFewNodes:     {http.StatusServiceUnavailable, "the node reaches too few other nodes"},
+	api.NotStored:       {http.StatusInsufficientStorage, "no disk has stored the change yet"},
 	api.NodeUnreachable: {http.StatusBadGateway, "the node cannot be reached"},
 	api.TooLarge:        {http.StatusRequestEntityTooLarge, "too large"},
 	api.TableFull:       {http.StatusRequestEntityTooLarge, "the cluster state is full"},

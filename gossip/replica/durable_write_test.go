@@ -43,7 +43,7 @@ func TestReplicatePassesSlowDisks(t *testing.T) {
 	nodes := startCluster(t, 5, func(c *replica.Config) {
 		made++
 		if made > 3 {
-			c.DiskCounts = func() bool { <-mended; return true }
+			c.DiskCounts = func([]gossip.Record) bool { <-mended; return true }
 		}
 	})
 	for v := range uint64(8) { // five of six writes ask a slow one first
@@ -61,7 +61,7 @@ func TestReplicatePassesSlowDisks(t *testing.T) {
 func TestReplicateIgnoresDisksOfNonMembers(t *testing.T) {
 	var member atomic.Bool
 	nodes := startCluster(t, 2, func(c *replica.Config) {
-		c.DiskCounts = member.Load
+		c.DiskCounts = func([]gossip.Record) bool { return member.Load() }
 		known := c.Host.Peerstore()
 		c.Alive = func() []peer.ID { return known.PeersWithAddrs() } // whether connected or not
 	})

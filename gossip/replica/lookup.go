@@ -135,6 +135,46 @@ func (r *Replica) LookUp(topic gossip.Topic, purpose Purpose, wait time.Duration
 	return l
 }
 
+// Poll merges what other nodes have of a topic, until the wanted number of nodes have responded or the rest have timed out. It returns
+// how many have responded, this node included. Unlike the member list, the result is right in the first seconds of a partition.
+func (r *Replica) Poll(ctx context.Context, topic gossip.Topic, wanted int) (responded int) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+
+	peers := slices.DeleteFunc(r.cfg.Rank(topic.Name), func(id peer.ID) bool { return id == r.self })
+	peers = peers[:min(len(peers), pollSample)]
+	results := make(chan bool, len(peers))
+	for _, id := range peers {
+		q := query{r: r, lookup: &Lookup{began: time.Now()}, topic: topic, arbiter: id, wait: lookupTimeout}
+		if !r.spawn(func(ctx context.Context) { results <- q.poll(ctx) }) {
+			results <- false
+		}
+	}
+
+	responded = 1
+	for pending := len(peers); pending > 0 && responded < wanted; pending-- {
+		select {
+		case ok := <-results:
+			if ok {
+				responded++
+			}
+		case <-ctx.Done():
+			return responded
+		}
+	}
+	r.awaitCallbacks(context.WithoutCancel(ctx))
+	return responded
+}
+
+// poll merges the node's records of the topic, and reports whether it has succeeded.
+func (q query) poll(ctx context.Context) bool {
+	if !q.r.Synced(q.arbiter) {
+		return q.r.SyncNow(ctx, q.arbiter) == nil
+	}
+	reply, _, err := q.compare(ctx, lookupRequest{Topic: q.topic})
+	return err == nil && !reply.Truncated
+}
+
 // ranking returns this node and its synced peers in the order in which they are a topic's arbiters.
 func (r *Replica) ranking(topic gossip.Topic) []peer.ID {
 	return slices.DeleteFunc(r.cfg.Rank(topic.Name), func(id peer.ID) bool { return id != r.self && !r.Synced(id) })

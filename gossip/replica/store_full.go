@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	bolt "go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
@@ -102,3 +104,18 @@ func (r *Replica) Unwritten(prefix string) bool {
 	defer r.mu.Unlock()
 	return r.store.Unwritten(prefix)
 }
+
+// UnwrittenRecords returns the records of a topic that have a change which is not on this node's disk yet.
+func (r *Replica) UnwrittenRecords(topic gossip.Topic) []gossip.Record {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.store.mu.Lock()
+	defer r.store.mu.Unlock()
+
+	return slices.DeleteFunc(r.table.Select(topic, r.table.Versions(topic)), func(rec gossip.Record) bool {
+		return !r.store.pending.puts(rec.Key) && !r.store.writing.puts(rec.Key)
+	})
+}
+
+// puts reports whether the batch, which may be nil, has a record with the key.
+func (b *storeBatch) puts(key string) bool { return b != nil && b.records[key] != nil }

@@ -33,6 +33,7 @@ func (bd *Bidder) slotView(w *world.World, job *record.Job, key record.SlotKey, 
 	bd.addContainersToView(&view, key, hashOf(job))
 	if job.Lifecycle().AtMostOnce { // false for a nil job
 		bd.addPastRunsToView(&view, assignment)
+		view.MayHaveRun = view.MayHaveRun || job.WouldRunTwice()
 	}
 	return view
 }

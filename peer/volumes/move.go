@@ -297,7 +297,7 @@ func (mv *move) write(ctx context.Context, subject string, build recordBuilder) 
 		mv.state.Update(func(c *core.Core) { _, err = build(c, time.Now()) })
 		return err
 	}
-	_, err = mv.state.WriteRecords(ctx, subject, build)
+	_, err = mv.state.WriteRecords(ctx, subject, build, record.PinPrefix, record.VolumePrefix)
 	return err
 }
 

@@ -7,10 +7,13 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -143,11 +146,14 @@ func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReq
 	if err != nil {
 		return rpc.Empty{}, m.cannotCreateError(name, err)
 	}
-	return rpc.Empty{}, nil
+	return rpc.Empty{}, m.state.AwaitStored(ctx, gossip.Topic{Prefixes: []string{record.VolumePrefix + name + "/"}})
 }
 
 // cannotCreateError converts a failure to create a volume into an error for the user.
 func (m *Manager) cannotCreateError(name string, cause error) error {
+	if errors.Is(cause, replica.ErrUnsaved) {
+		return m.state.NotStored(cause)
+	}
 	if errors.As(cause, new(action.ElsewhereError)) {
 		hint := policy.Recovery(m.state.View()).AdviseNotCreated(name)
 		return api.Errorf(api.VolumeDiffers, "%v", cause).WithHint("%s", hint)

@@ -2,7 +2,9 @@ package commands_test
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -21,15 +23,11 @@ func TestWritesOnSlowDisks(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			peertest.Test(t, peertest.Options{Nodes: nodes, Volumes: true, OwnOracle: true}, func(t *testing.T, c *peertest.Cluster) {
-				var delay atomic.Int64
-				c.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) {
-					cfg.BeforeWrite = func() error {
-						time.Sleep(time.Duration(delay.Load()))
-						return nil
-					}
-				})
-				delay.Store(int64(4 * time.Second))
-				defer delay.Store(0)
+				disks := breakableDisks(c)
+				for i := range disks {
+					disks[i].delay.Store(int64(4 * time.Second))
+					defer disks[i].delay.Store(0)
+				}
 
 				dial := c.Nodes[0].Agent.ServeAPI()
 				last := c.Nodes[nodes-1].Name
@@ -47,6 +45,96 @@ func TestWritesOnSlowDisks(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A disk makes the writes of a node's table slow, or fail.
+type disk struct {
+	delay atomic.Int64
+	full  atomic.Bool
+}
+
+// breakableDisks gives each node a disk, and returns them in the order of the nodes.
+func breakableDisks(c *peertest.Cluster) []disk {
+	disks := make([]disk, len(c.Nodes))
+	c.Reconfigure(func(n *peertest.Node, cfg *peer.Config) {
+		d := &disks[slices.Index(c.Nodes, n)]
+		cfg.BeforeWrite = func() error {
+			time.Sleep(time.Duration(d.delay.Load()))
+			if d.full.Load() {
+				return syscall.ENOSPC
+			}
+			return nil
+		}
+	})
+	return disks
+}
+
+func TestWritesOnFullDisks(t *testing.T) {
+	project := clitest.Save(t, "services:\n  db: {image: db}\n  app: {image: app, depends_on: [db]}\n")
+	job := clitest.Save(t, `{"name": "filed", "image": "web:1"}`)
+	for _, nodes := range []int{1, 3} {
+		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			peertest.Test(t, peertest.Options{Nodes: nodes, Volumes: true, OwnOracle: true}, func(t *testing.T, c *peertest.Cluster) {
+				disks := breakableDisks(c)
+				setFull := func(full bool) {
+					for i := range disks {
+						disks[i].full.Store(full)
+					}
+				}
+				first, last := c.Nodes[0].Agent.ServeAPI(), c.Nodes[nodes-1].Agent.ServeAPI()
+				for _, line := range []string{
+					"run --name web web:1", "run --name a web:1", "run --name b web:1", "run --name c web:1",
+					"run --name idle web:1", "stop idle", "deploy -p shop -f " + project, "deploy -p blog -f " + project,
+				} {
+					runOn(t, first, line).Want(t, exit.Done)
+				}
+
+				c.Pass(time.Minute)
+				setFull(true)
+				defer setFull(false)
+				const notStored = "may still take effect"
+				node := c.Nodes[nodes-1].Name
+				repeatable := []string{
+					"scale -d web=0", "stop c", "apply -d -f " + job, "secret create key " + job, "compose -p shop -f " + project + " stop",
+					"node label " + node + " zone=a", "node cordon " + node, "deploy -p new -f " + project,
+				}
+				for _, line := range append(repeatable, "volume create extra --node "+node) {
+					runOn(t, first, line).Want(t, exit.Error, notStored)
+					c.Pass(time.Second)
+					runOn(t, last, line).Want(t, exit.Error, notStored)
+				}
+				runOn(t, first, "rm a b").Want(t, exit.Error, notStored)
+				runOn(t, first, "api-token create ci --role admin").Want(t, exit.Error, notStored)
+				runOn(t, first, "compose -p blog -f "+project+" down").Want(t, exit.Error, notStored)
+				runOn(t, first, "stop idle").Want(t, exit.Done)
+
+				for _, name := range []string{"a", "b", "c", "shop-app", "shop-db", "blog-app", "blog-db"} {
+					c.Within(time.Minute, name+" stops", peertest.Running(0, name, c.Nodes...))
+				}
+
+				setFull(false)
+				c.Pass(time.Minute)
+				runOn(t, first, "node resume "+node).Want(t, exit.Done)
+				runOn(t, first, "rm a").Want(t, exit.NotFound)
+				for _, line := range repeatable[:len(repeatable)-1] {
+					runOn(t, first, line).Want(t, exit.Done)
+				}
+			})
+		})
+	}
+}
+
+func TestFullNodeWaitsForSlowDisksOfOthers(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 2, Volumes: true, OwnOracle: true}, func(t *testing.T, c *peertest.Cluster) {
+		disks := breakableDisks(c)
+		c.Pass(time.Minute)
+		disks[0].full.Store(true)
+		defer disks[0].full.Store(false)
+		disks[1].delay.Store(int64(4 * time.Second))
+		defer disks[1].delay.Store(0)
+
+		runOn(t, c.Nodes[0].Agent.ServeAPI(), "run -d --name web web:1").Want(t, exit.Done, "stored on only 1 of 2 nodes")
+	})
 }
 
 func TestSilentCopyIsNotAMissingCopy(t *testing.T) {

@@ -31,3 +31,9 @@ func (j *Job) Lifecycle() Lifecycle {
 	l.AtMostOnce = j.Awarder != nil
 	return l
 }
+
+// WouldRunTwice reports whether this node knows that the job, which may be nil, runs at most once and has already run for the same request.
+func (j *Job) WouldRunTwice() bool {
+	l := j.Lifecycle()
+	return l.AtMostOnce && l.HasOneRun() && j.IsDuplicate && !j.Stopped
+}

@@ -130,7 +130,7 @@ func (l *Loop) beginRewrite(c *core.Core, rewrite action.Rewrite) func(context.C
 	jobChange.IsAutomatic = true
 	releaseJob := c.Auctioneer.HoldJob(jobChange.Name)
 	return func(ctx context.Context) {
-		if _, err := l.state.WriteJob(ctx, jobChange); err != nil {
+		if _, err := l.state.WriteJob(ctx, jobChange); err != nil && api.CodeOf(err) != api.NotStored {
 			l.log.WithError(err).WithField("action", rewrite.String()).Warn("failed to update a job, trying again")
 		}
 		l.state.Update(func(*core.Core) { releaseJob() })

@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 var _ api.Alerter = (*Monitor)(nil) // the server of the API looks for it
@@ -37,7 +38,7 @@ func (m *Monitor) DismissAlerts(ctx context.Context, d api.Dismissal) ([]api.Ale
 			recs = append(recs, r)
 		}
 		return recs, nil
-	})
+	}, record.DismissalPrefix)
 	if err != nil {
 		return nil, err
 	}

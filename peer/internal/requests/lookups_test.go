@@ -370,13 +370,141 @@ func TestWaitForAJobThatHasFailed(t *testing.T) {
 	})
 }
 
-func TestRetryAcrossAPartitionRaisesAnAlert(t *testing.T) {
-	peertest.Test(t, peertest.Options{Nodes: 4}, func(t *testing.T, c *peertest.Cluster) {
+func atMostOnce(name string) api.Job {
+	job := peertest.Batch(name, 1)
+	job.Restart.Policy = "no"
+	return job
+}
+
+func TestAtMostOnceJobNeedsNodesToRecordIt(t *testing.T) {
+	for _, tt := range []struct {
+		nodes, cutOff int
+		after         time.Duration
+	}{{3, 1, 0}, {3, 1, time.Minute}, {5, 1, 0}, {5, 2, 0}, {5, 2, time.Minute}} {
+		t.Run(fmt.Sprintf("%d of %d after %v", tt.cutOff, tt.nodes, tt.after), func(t *testing.T) {
+			peertest.Test(t, peertest.Options{Nodes: tt.nodes}, func(t *testing.T, c *peertest.Cluster) {
+				c.Script(fake.Behaviour{Ends: true, RunFor: time.Second})
+				nodes := curlsOf(c)
+				minority, majority := nodes[0], nodes[tt.nodes-1]
+				began := c.Now()
+
+				c.CutOff(tt.cutOff)
+				c.Pass(tt.after)
+				var both sync.WaitGroup
+				both.Go(func() { majority.do("POST /v1/jobs", atMostOnce("mail"), "Idempotency-Key: a") })
+				minority.do("POST /v1/jobs", atMostOnce("mail"), "Idempotency-Key: a").want(503, "too_few_nodes", "Retry-After")
+				both.Wait()
+
+				nightly := atMostOnce("nightly")
+				nightly.Schedule = "0 0 29 2 *"
+				minority.do("POST /v1/jobs", nightly).want(202)
+
+				c.Pass(time.Minute)
+				c.Heal()
+				c.Pass(2 * time.Minute)
+				minority.do("POST /v1/jobs", atMostOnce("mail"), "Idempotency-Key: a").want(200, "Orch-Existed: true")
+				c.WantStarts(began, 1, "after three attempts")
+			})
+		})
+	}
+}
+
+func TestAtMostOnceJobInAClusterOfTwo(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 2}, func(t *testing.T, c *peertest.Cluster) {
+		c.Script(fake.Behaviour{Ends: true, RunFor: time.Second})
+		node := curlsOf(c)[0]
+		node.do("POST /v1/jobs", atMostOnce("mail"), "Idempotency-Key: a").want(201)
+		c.Pass(5 * time.Second)
+
+		c.CutOff(1)
+		node.do("POST /v1/jobs/mail/restart", nil).want(503, "too_few_nodes")
+		node.do("POST /v1/jobs", atMostOnce("mail"), "Idempotency-Key: a").want(202, "Orch-Existed: true")
+		node.do("DELETE /v1/jobs/mail", nil).want(202)
+	})
+}
+
+func TestDuplicateOfAnAtMostOnceJobGetsNoAward(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 6}, func(t *testing.T, c *peertest.Cluster) {
 		c.Script(fake.Behaviour{Ends: true, RunFor: time.Second})
 		nodes := curlsOf(c)
+		began := c.Now()
+		job := atMostOnce("mail")
+		job.Constraints = []string{"node.name==" + c.Nodes[0].Name}
+
+		// Both sides could record a start, but only one has a node for the task.
+		c.CutOff(3)
+		c.Pass(time.Minute)
+		nodes[0].do("POST /v1/jobs", job, "Idempotency-Key: a").want(201)
+		c.Pass(5 * time.Second)
+		nodes[3].do("POST /v1/jobs", job, "Idempotency-Key: a").want(201)
+		c.Heal()
+		c.Pass(3 * time.Minute)
+		c.WantStarts(began, 1, "after the repair")
+	})
+}
+
+func TestDuplicateOfAnAtMostOnceJobIsNotRecorded(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 6}, func(t *testing.T, c *peertest.Cluster) {
+		c.Script(fake.Behaviour{Ends: true, RunFor: time.Second})
+		nodes := curlsOf(c)
+		began := c.Now()
+		c.CutOff(3)
+		c.Pass(time.Minute)
+		nodes[0].do("POST /v1/jobs", atMostOnce("mail"), "Idempotency-Key: a").want(201)
+
+		// The second awarder could later give the task to itself, but only the nodes that know of the first run are left to record that.
+		for _, n := range c.Nodes[3:] {
+			nodes[3].do("POST /v1/nodes/"+n.Name+"/cordon", nil).want(200)
+		}
+		c.Pass(5 * time.Second)
+		nodes[3].do("POST /v1/jobs", atMostOnce("mail"), "Idempotency-Key: a").want(201)
+		for _, n := range c.Nodes[:3] {
+			nodes[0].do("POST /v1/nodes/"+n.Name+"/cordon", nil).want(200)
+		}
+		c.Kill(c.Nodes[4:]...)
+		c.Heal()
+		c.Pass(2 * time.Minute)
+		nodes[3].do("POST /v1/nodes/"+c.Nodes[3].Name+"/resume", nil).want(200)
+		c.Pass(time.Minute)
+		c.WantStarts(began, 1, "after the repair")
+	})
+}
+
+func TestScheduledRunDoesNotHideAWrite(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 5, OwnOracle: true}, func(t *testing.T, c *peertest.Cluster) {
+		const jobs = 8
+		nodes := curlsOf(c)
+		c.Pass(time.Until(time.Now().Truncate(time.Minute).Add(time.Minute + time.Second)))
+		for i := range jobs {
+			job := peertest.Batch(fmt.Sprint("report-", i), 1)
+			job.Schedule = "* * * * *"
+			nodes[0].do("POST /v1/jobs", job).want(201)
+		}
+
+		c.Pass(time.Until(time.Now().Truncate(time.Minute).Add(58 * time.Second)))
+		began := c.Now()
+		stopGossipOfRecords(c)
+		for i := range jobs {
+			nodes[0].do(fmt.Sprint("DELETE /v1/jobs/report-", i), nil).want(202, isOrdered)
+		}
+
+		c.Pass(5 * time.Second)
+		for i := range jobs {
+			nodes[1].do(fmt.Sprint("GET /v1/jobs/report-", i), nil).want(404, isOrdered)
+		}
+		c.WantStarts(began, 0, "after the removal")
+	})
+}
+
+func TestRetryAcrossAPartitionRaisesAnAlert(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 4}, func(t *testing.T, c *peertest.Cluster) {
+		nodes := curlsOf(c)
+		c.Script(fake.Behaviour{Ends: true, RunFor: time.Second})
 		submit := func(node curl, name, key string) httpReply {
 			job := peertest.Batch(name, 1)
-			job.Restart.Policy = "no"
+			if name == "recreated" { // so that a restart creates it again
+				job = atMostOnce(name)
+			}
 			defer c.Pass(5 * time.Second)
 			return node.do("POST /v1/jobs", job, "Idempotency-Key: "+key)
 		}

@@ -32,7 +32,7 @@ func (rq *Requests) RemoveNode(ctx context.Context, id string) (api.Node, error)
 	request := rq.banRequest(n.ID)
 	written, err := rq.state.WriteRecords(ctx, "the removal of node "+n.Name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
 		return c.Membership.RemoveRecords(c.World(now), request)
-	})
+	}, record.MemberKey(n.ID))
 	if err != nil {
 		return n, err
 	}

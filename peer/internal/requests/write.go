@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/change"
@@ -125,6 +126,13 @@ func (rq *Requests) beginPlan(ctx context.Context, spec api.Job, create bool, o 
 
 	if err != nil {
 		return job, nil, err
+	}
+
+	// Clients skip the write of a job that is up to date, so they would not learn that it is only in memory.
+	if job.Plan.Action == "unchanged" {
+		if err := rq.state.AwaitStored(ctx, gossip.Topic{Keys: []string{record.JobKey(spec.Name)}}); err != nil {
+			return job, nil, err
+		}
 	}
 
 	job.Plan.Resolved = asked && lookupErr == nil

@@ -3,10 +3,15 @@ package state
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/replica"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime/util/disk"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
@@ -35,8 +40,17 @@ func (s *State) room() disk.Room {
 // reserve returns the size of the table's reserve in bytes.
 func (s *State) reserve() int64 { return min(tableReserve, s.room().Size/reserveShare) }
 
-// diskCounts reports whether other nodes may count this node's disk for their writes.
-func (s *State) diskCounts() bool { return s.isMember.Load() && !s.diskFull.Load() }
+// diskCounts reports whether other nodes may count this node's disk for a write of recs.
+func (s *State) diskCounts(recs []gossip.Record) bool {
+	return s.isMember.Load() && !s.diskFull.Load() && !slices.ContainsFunc(recs, s.wouldRunTwice)
+}
+
+// wouldRunTwice applies [record.Job.WouldRunTwice] to any record. An awarder counts the disks of the job's record before each award,
+// so the nodes that know of the first run can also refuse an award that goes to another node.
+func (s *State) wouldRunTwice(r gossip.Record) bool {
+	name, isJob := strings.CutPrefix(r.Key, record.JobPrefix)
+	return isJob && Get(s, func(c *core.Core) bool { return c.Table.Job(name).WouldRunTwice() })
+}
 
 // WatchDisk keeps telling the core how much room the disk has and whether it works, until ctx ends.
 func (s *State) WatchDisk(ctx context.Context) error {

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,9 +39,15 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 	}()
 
 	for range maxTries {
-		if err := s.prepare(ctx, write); err != nil {
+		err := s.prepare(ctx, write)
+		if api.CodeOf(err) == api.JobNotFound { // clients take this for a successful removal
+			write.unlock()
+			err = cmp.Or(s.AwaitStored(ctx, gossip.Topic{Keys: []string{record.JobKey(ch.Name)}}), err)
+		}
+		if err != nil {
 			return api.Written{}, err
 		}
+
 		old, next := write.old, write.next
 		if next == nil {
 			return s.confirm(ctx, write.lock, ch.Name)
@@ -58,8 +65,7 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 		}
 		wanted := s.Disks()
 		ack, stale, err := s.store(ctx, write.lock, wanted, anyDisk, recs)
-		// A job that fills all disks has to be removable. The user is told on how many disks the write is.
-		if err != nil && !errors.Is(err, replica.ErrUnsaved) {
+		if err != nil {
 			return api.Written{}, fmt.Errorf("cannot store job %s: %w", ch.Name, err)
 		}
 		if len(ack.Greater) == 0 {
@@ -87,6 +93,8 @@ type jobWrite struct {
 	lock        replica.Lock
 	maySurvey   bool
 	registryErr error
+	hasPolled   bool  // [State.pollRecorders] was called
+	tooFewNodes error // its result
 
 	// The result of [State.prepare].
 	old, next *record.Job // next is nil if nothing changes
@@ -126,20 +134,53 @@ func (s *State) prepare(ctx context.Context, w *jobWrite) (err error) {
 		}
 
 		// A refusal needs the lock too, since it may rest on an old version.
-		needsLock := !w.change.IsAutomatic && api.ValidJobName(name) && api.CodeOf(err) != api.NotReady
-		if !needsLock || w.lock.IsValid() || renewals == maxLockRenewals {
-			return err
-		}
-		if w.lock.Lookup != nil {
-			renewals++
+		needsLock := api.ValidJobName(name) && api.CodeOf(err) != api.NotReady
+		if needsLock && !w.lock.IsValid() && renewals < maxLockRenewals {
+			if w.lock.Lookup != nil {
+				renewals++
+			}
+
+			w.unlock()
+			w.lock, err = s.LockTopic(ctx, record.JobTopic(name), w.change.Reads()...)
+			if err != nil {
+				return err
+			}
+			continue
 		}
 
-		w.unlock()
-		w.lock, err = s.LockTopic(ctx, record.JobTopic(name), w.change.Reads()...)
-		if err != nil {
+		if err != nil || !w.startsAtMostOnce() {
 			return err
 		}
+		if w.hasPolled {
+			return w.tooFewNodes
+		}
+		w.hasPolled = true
+		w.tooFewNodes = s.pollRecorders(ctx, name) // the next pass may find that the request is a retry
 	}
+}
+
+// startsAtMostOnce reports whether the write starts an at-most-once job that has no schedule.
+func (w *jobWrite) startsAtMostOnce() bool {
+	lifecycle := w.next.Lifecycle()
+	if !lifecycle.AtMostOnce || lifecycle.Scheduled {
+		return false
+	}
+	return w.old == nil || w.old.Incarnation() != w.next.Incarnation()
+}
+
+// pollRecorders fetches an at-most-once job from as many nodes as must record its start, or fails with [api.TooFewNodes]. A node that
+// reaches fewer could start the job only later, and cannot tell whether the others have already run it for the same request.
+func (s *State) pollRecorders(ctx context.Context, name string) error {
+	wanted := Get(s, func(c *core.Core) int { return c.Peers.AwardDisks(time.Now()) })
+	responded := s.Table.Poll(ctx, record.JobTopic(name), wanted)
+	if responded >= wanted {
+		return nil
+	}
+	return api.Errorf(api.TooFewNodes,
+		"the job runs at most once, so %d nodes must record its start, but node %s reaches only %d, including itself",
+		wanted, s.Config.Name, responded).
+		WithHint("try another node; to run a command in a running task, use orch exec; " +
+			"to remove a node that is permanently down, use orch node rm")
 }
 
 // dataWarning returns the value of [api.Written.DataWarning] for a write with these warnings.

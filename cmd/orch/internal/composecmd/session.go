@@ -175,7 +175,7 @@ func (s *session) playFor(cmd *cobra.Command, services []string, translate trans
 	return s.play(cmd.Context(), cmd, sc)
 }
 
-// play runs a script, and ends at its first error.
+// play confirms a script, runs it, and prints its results.
 func (s *session) play(ctx context.Context, cmd *cobra.Command, sc script) error {
 	s.env.Report().All(sc.notes)
 	if sc.question != "" && !s.dryRun && s.env.IsTerminal(s.env.Stdin) {
@@ -185,10 +185,8 @@ func (s *session) play(ctx context.Context, cmd *cobra.Command, sc script) error
 		}
 	}
 
-	for _, next := range sc.steps {
-		if err := s.change(ctx, cmd, next); err != nil {
-			return err
-		}
+	if err := s.changeAll(ctx, cmd, sc.steps); err != nil {
+		return err
 	}
 
 	if !s.dryRun {
@@ -197,6 +195,26 @@ func (s *session) play(ctx context.Context, cmd *cobra.Command, sc script) error
 		}
 	}
 	return nil
+}
+
+// changeAll runs steps until one fails. If no disk has stored a change, it still stops and removes the remaining jobs, because one of
+// them may be filling the disks.
+func (s *session) changeAll(ctx context.Context, cmd *cobra.Command, steps []step) error {
+	var errs console.ErrorList
+	for _, next := range steps {
+		_, stops := next.(stopStep)
+		_, removes := next.(removeStep)
+		if len(errs) > 0 && !stops && !removes {
+			break
+		}
+
+		err := s.change(ctx, cmd, next)
+		if err != nil && api.CodeOf(err) != api.NotStored && len(errs) == 0 {
+			return err
+		}
+		errs = append(errs, console.ErrorsIn(err)...)
+	}
+	return errs.OrNil()
 }
 
 // change runs a step. A dry run prints it, runs the dry run of a deploy, and checks a removal.

@@ -247,7 +247,7 @@ func TestTranslation(t *testing.T) {
 		{call{elsewhere, "-p shop stop db", ""}, "stop shop-db", ""},
 
 		{call{running, "stop -t 5", ""}, "stop --stop-timeout=5s shop-web; stop --stop-timeout=5s shop-db shop-report", ""},
-		{call{untidy, "stop", ""}, "", ""},
+		{call{untidy, "stop", ""}, "stop shop-db", ""}, // its stop may be on no disk yet
 		{call{running, "kill web", ""}, "stop --stop-timeout=0s shop-web", ""},
 		{call{running, "kill -s SIGHUP web", ""}, "", "kill -HUP 1"},
 		{call{untidy, "start", ""}, "restart shop-db", ""},

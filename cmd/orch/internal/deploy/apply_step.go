@@ -70,7 +70,7 @@ func (r stepRunner) run(ctx context.Context, job api.Job) (stepOutcome, error) {
 // have been stored, and only the response was lost.
 func outcomeOfFailedWrite(err error) stepOutcome {
 	switch api.CodeOf(err) {
-	case api.Invalid, api.Forbidden, api.NewerRelease, api.TableFull:
+	case api.Invalid, api.Forbidden, api.NewerRelease, api.TableFull, api.TooFewNodes:
 		return stepFailed
 	default:
 		return stepMaybeRunning

@@ -30,7 +30,7 @@ func RemoveJob(ctx context.Context, c console.Client, name string, all []string,
 		if job.Name == name || !slices.Contains(all, job.Name) {
 			continue
 		}
-		if err := closeDomains(ctx, c, job); err != nil {
+		if err := closeDomains(ctx, c, job); err != nil && api.CodeOf(err) != api.NotStored { // the removal reports full disks
 			return written, fmt.Errorf("cannot close the domains of %s, which has to be removed first: %w", job.Name, err)
 		}
 	}

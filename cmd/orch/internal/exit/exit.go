@@ -95,7 +95,7 @@ func refusalCode(code api.Code) int {
 		api.NewerRelease, api.NotRunning, api.NotMovable, api.TableFull, api.SecretInUse, api.VolumeDiffers, api.PortTaken,
 		api.DomainTaken, api.GuardLost, api.RelayInUse, api.NeedsIsolation:
 		return Refused
-	case api.NotReady, api.ClockOff, api.TooMany:
+	case api.NotReady, api.ClockOff, api.TooMany, api.TooFewNodes:
 		return Unreachable
 	case api.Unauthorized, api.Forbidden, api.WrongHost, api.WrongToken:
 		return Forbidden
@@ -138,7 +138,7 @@ func Hint(err error) string {
 			"and orch context use NAME, or set --api or ORCH_API. For a lab, set ORCH_API to an address from: sudo orch lab ls. " +
 			"To make this host a node, run: orch start"
 	case errors.Is(err, rest.ErrOutcomeUnknown):
-		return "to check whether the change was applied, run: orch jobs"
+		return "the change may still take effect; to check, run: orch jobs"
 	case errors.Is(err, context.DeadlineExceeded):
 		return "the request timed out; select another node with --api or ORCH_API"
 	case !errors.As(err, &e):

@@ -70,11 +70,7 @@ func (j *Job) Stored(w api.Written, took time.Duration) {
 
 // WarnOfDurability warns if a write, which the subject names, is stored on too few nodes.
 func WarnOfDurability(report output.Reporter, subject string, stored api.Durability) {
-	switch {
-	case stored.Disks >= stored.Wanted:
-	case stored.Disks == 0:
-		report.Warnf("%s was accepted, but is on no disk yet: the change is lost if the agents stop before a disk has stored it", subject)
-	default:
+	if stored.Disks < stored.Wanted {
 		report.Warnf("%s is stored on only %d of %s so far: the change is lost if those nodes are lost before they sync",
 			subject, stored.Disks, output.Count(stored.Wanted, "node"))
 	}
