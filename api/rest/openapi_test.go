@@ -216,7 +216,10 @@ func operation(t *testing.T, s schemas, rt rest.Route) object {
 		codes = append(codes, api.BadRequest, api.NotSupported, api.TooLarge)
 	}
 	if rt.Write {
-		codes = append(codes, api.NotReady, api.ClockOff, api.Stale, api.TableFull)
+		codes = append(codes, api.NotReady, api.ClockOff, api.Stale, api.TableFull, api.TooFewNodes)
+	}
+	if rt.Method != http.MethodGet && slices.Contains(codes, api.NotReady) {
+		codes = append(codes, api.NotStored)
 	}
 	responses := answers(s, rt)
 	slices.Sort(codes)
