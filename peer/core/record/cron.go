@@ -15,8 +15,8 @@ import (
 // crontab parses cron expressions of five fields, and names such as @daily.
 var crontab = cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor)
 
-// everyHour is the bit that package cron sets for a "*" field. It is tested on the hour field.
-const everyHour = 1 << 63
+// starBit is the bit that package cron sets for a "*" field. If either day field has it, a day must match both of them.
+const starBit = 1 << 63
 
 // A Schedule is a parsed cron schedule with its time zone. It says when a batch job runs.
 //
@@ -47,6 +47,13 @@ func ParseSchedule(job api.Job, zones Zones) (Schedule, error) {
 	firstRun := schedule.Next(time.Unix(0, 0))
 	if firstRun.IsZero() {
 		return Schedule{}, invalidFieldf("schedule", "%.80q would never run: no such date exists", NormalizeSchedule(job.Schedule))
+	}
+
+	// In cron, a day field that begins with a star counts as unrestricted even with a step. This follows the check above, so that every
+	// stored schedule stays valid.
+	words := strings.Fields(job.Schedule)
+	if len(words) == cronFieldCount && (words[2][0] == '*' || words[4][0] == '*') {
+		fields.Dom |= starBit
 	}
 	return schedule, nil
 }
@@ -193,14 +200,14 @@ func (c cycle) parse(text string) (int, bool) {
 
 // Next returns the first time of the schedule after t, in UTC, or the zero time if there is none.
 func (s Schedule) Next(t time.Time) time.Time {
-	runsEveryHour := s.fields.Hour&everyHour != 0
+	runsEveryHour := s.fields.Hour&starBit != 0
 	if runsEveryHour {
 		return s.nextElapsed(t)
 	}
 
 	wall := s.wallClockAt(t)
 	for {
-		wall = s.fields.Next(wall)
+		wall = s.nextWall(wall)
 		if wall.IsZero() {
 			return time.Time{}
 		}
@@ -212,13 +219,24 @@ func (s Schedule) Next(t time.Time) time.Time {
 	}
 }
 
+// nextWall returns the first wall clock time after the given one that matches the cron fields, or the zero time. Package cron searches
+// five years, but a date can take forty to fall on a given day of the week.
+func (s Schedule) nextWall(wall time.Time) time.Time {
+	for years := 0; years < 40; years += 5 {
+		if next := s.fields.Next(wall.AddDate(years, 0, 0)); !next.IsZero() {
+			return next
+		}
+	}
+	return time.Time{}
+}
+
 // nextElapsed implements Next for a schedule whose hour field is "*". It follows elapsed time, so there are no runs for an hour that
 // daylight saving time skips, and a repeated hour gets its runs twice.
 func (s Schedule) nextElapsed(t time.Time) time.Time {
 	from := t
 	for {
 		wall := s.wallClockAt(from)
-		nextWall := s.fields.Next(wall)
+		nextWall := s.nextWall(wall)
 		if nextWall.IsZero() {
 			return time.Time{}
 		}

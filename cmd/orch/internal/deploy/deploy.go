@@ -46,7 +46,7 @@ func (op *operation) deploy(ctx context.Context, c console.Client) error {
 		return err
 	}
 	op.planner.warn(ctx, c)
-	op.runSharedChecks(ctx, c, jobview.Specified|jobview.Accepted)
+	op.runSharedChecks(ctx, c, jobview.Accepted)
 	if op.opts.DryRun {
 		return op.dryRun(ctx, c)
 	}

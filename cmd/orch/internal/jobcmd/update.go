@@ -20,7 +20,6 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
@@ -128,9 +127,6 @@ code is 4.`,
 		if u.imageEntry && u.changed("entrypoint") {
 			env.Report().Warnf("--entrypoint-rm is ignored with --entrypoint")
 		}
-		schedule, _ := f.GetString("schedule") // "" unless it is given
-		given := jobview.Write{By: jobview.ByUpdate, Jobs: []api.Job{{Schedule: schedule}}, Report: env.Report()}
-		given.Check(cmd.Context(), nil, jobview.Specified)
 		if err := u.checkFormat(cmd); err != nil {
 			return err
 		}

@@ -28,7 +28,6 @@ type applier struct {
 func (ch Changer) ApplyFiles(ctx context.Context, files []jobspec.FileJob) error {
 	for _, file := range files {
 		ch.report().WarnAll(file.Warnings)
-		jobview.Write{By: jobview.ByRun, Jobs: []api.Job{file.Job}, Report: ch.report()}.Check(ctx, nil, jobview.Specified)
 	}
 
 	a := &applier{Changer: ch, files: files}

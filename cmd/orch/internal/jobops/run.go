@@ -76,7 +76,6 @@ func (r *Run) Do(ctx context.Context) error {
 	if job.Driver == "docker" && r.WordsWarning != "" {
 		r.report().Warnf("%s", r.WordsWarning)
 	}
-	r.write(job).Check(ctx, nil, jobview.Specified)
 
 	if r.DryRun {
 		return r.plan(ctx, job)

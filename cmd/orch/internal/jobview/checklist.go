@@ -34,8 +34,7 @@ type Stage uint
 
 // The stages of a write.
 const (
-	Specified Stage = 1 << iota // the user's input is parsed; the checks of this stage need no client
-	Accepted                    // the cluster has accepted the jobs, for real or in a dry run
+	Accepted  Stage = 1 << iota // the cluster has accepted the jobs, for real or in a dry run
 	Previewed                   // a dry run ends
 	Succeeded                   // the tasks are as requested, or the command does not wait for them
 	Failed                      // the jobs may be stored, but their tasks are not as requested
@@ -49,8 +48,6 @@ var checklist = []struct {
 	by    Command
 	check func(Write, context.Context, console.Client)
 }{
-	{Specified, byAny, Write.dayFields},
-
 	{Accepted, ByScale | ByUpdate | ByRollback, Write.autoscaling},
 	{Accepted, ByRun | ByUpdate | ByDeploy, Write.unreachableTarget},
 	{Accepted, byAny &^ ByRemove, Write.twoWriters},
@@ -110,12 +107,6 @@ func (w Write) before(name string) (api.Job, bool) {
 		return api.Job{}, false
 	}
 	return w.Before[i], true
-}
-
-func (w Write) dayFields(context.Context, console.Client) {
-	for _, job := range w.Jobs {
-		warnOfDayFields(w.Report, job.Schedule)
-	}
 }
 
 func (w Write) twoWriters(ctx context.Context, c console.Client) {
