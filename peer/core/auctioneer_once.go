@@ -67,6 +67,10 @@ func (au *Auctioneer) NoteAward(
 		return award, nil, nil
 	}
 
+	if job.Lifecycle().Scheduled && au.mayMissSuccessor(now) {
+		return award, nil, temporaryRefusal(bidding.CodeWithdrawn, time.Second, "the node is still syncing with the cluster")
+	}
+
 	slots := slices.Clone(award.Slots)
 	keys := make([]string, len(award.Slots))
 	for i, slot := range slots {
@@ -93,6 +97,18 @@ func (au *Auctioneer) NoteAward(
 
 	award.Slots = slots
 	return award, keys, nil
+}
+
+// mayMissSuccessor reports whether this node has yet to sync with a member that it reaches again. Another node may have replaced it as
+// the awarder of a scheduled job, and started the same run.
+func (au *Auctioneer) mayMissSuccessor(now time.Time) bool {
+	w := au.view(now)
+	for id, node := range w.Nodes {
+		if id != w.Self && node.IsMember() && node.Unsynced && !node.GossipOnly {
+			return true
+		}
+	}
+	return !w.IsCaughtUp()
 }
 
 // pendingAssignment builds the record which shows that a task has been offered to a node that has not accepted or

@@ -25,15 +25,29 @@ services:
 		o.orch("run -d --name invoices --like web send", exit.Done)
 		o.orch("wait --for complete --timeout 30s invoices", exit.Done)
 		o.Pass(2 * time.Minute)
-		o.WantStarts(began, 1, "the one-off command")
+		o.WantStarts(began, 3, "the one-off command, and two runs without the node that took the deploy")
+	})
+}
+
+func TestAtMostOnceScheduleWithoutAMajority(t *testing.T) {
+	asOperator(t, func(t *testing.T, o *operator) {
+		off := o.node
+		o.orch("deploy -p shop "+clitest.Save(t, `
+services:
+  bills: {image: v1, command: send, restart: "no", x-orch-schedule: "* * * * *"}
+`), exit.Done)
+		o.node = o.Nodes[1]
+		o.Crash(off, o.Nodes[2])
+		o.NoStarts(3*time.Minute, "on one of three nodes")
+
 		got := o.orch("status -o json", exit.Failed).Out
 		for _, want := range []string{"is waiting for unreachable node " + off.Name, "no other node can start the runs of job shop-bills"} {
 			if !strings.Contains(got, want) {
 				t.Errorf("got\n%swant an alert with %q", got, want)
 			}
 		}
-		o.orch("node rm "+off.Name, exit.Done)
-		o.orch("wait --for complete --timeout 30s shop-bills", exit.Done)
+		o.Nodes[2].Start()
+		o.orch("wait --for complete --timeout 1m shop-bills", exit.Done)
 	})
 }
 

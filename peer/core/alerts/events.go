@@ -328,12 +328,12 @@ func setAsideAlert(w *world.World, volume *record.Volume) api.Alert {
 	}
 }
 
-// lacksAwarder reports whether a scheduled at-most-once job is blocked because its awarder, the only node that may start its runs, is
-// unreachable.
+// lacksAwarder reports whether a scheduled at-most-once job is blocked because its awarder is unreachable, and no other node may
+// replace it.
 func lacksAwarder(w *world.World, job *record.Job) bool {
 	lifecycle := job.Lifecycle()
 	if !lifecycle.Scheduled || !lifecycle.AtMostOnce {
 		return false
 	}
-	return w.AwarderRemains(job) && !w.Node(job.Awarder.Node).Up()
+	return w.AwarderRemains(job) && !w.Node(job.Awarder.Node).Up() && w.AwarderSuccessor(job) == ""
 }

@@ -19,7 +19,7 @@
 //
 // A batch job that forbids restarts runs each task at most once. Nodes that do not see each other cannot agree on who
 // starts a task, so one node alone awards the tasks of such a job, see [record.Awarder], and nobody steps in. The oldest
-// member succeeds that node only when it is no longer a member.
+// member succeeds that node when it is no longer a member or, for a scheduled job, when it is unreachable.
 //
 // # What is auctioned
 //

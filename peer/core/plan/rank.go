@@ -107,16 +107,13 @@ func skipsSilentRanks(w *world.World, job *record.Job, task *record.Assignment, 
 }
 
 // shouldBecomeAwarder is for a job whose tasks must never start twice. Only one node, the awarder, may assign such
-// tasks. It reports whether this node should take over that role. The oldest member does so if the role is vacant and
-// there is work to do.
+// tasks. It reports whether this node should take over that role, because it is vacant and a task waits.
 func shouldBecomeAwarder(w *world.World, job *record.Job) bool {
-	if !lacksAwarder(w, job) {
+	if !w.MayReplaceAwarder(job) {
 		return false
 	}
-
-	// Any member may hold the record of an earlier assignment, so this node must have synced with all of them.
-	if !isOldestMember(w) || !isSyncedWithAllMembers(w) {
-		return false
+	if w.IsDue(job) {
+		return false // the node that begins the next run becomes its awarder
 	}
 
 	for slot := range w.DesiredSlots(job) {
@@ -124,46 +121,5 @@ func shouldBecomeAwarder(w *world.World, job *record.Job) bool {
 			return true
 		}
 	}
-	return w.IsDue(job)
-}
-
-// lacksAwarder reports whether the job needs an awarder, and has none that is still a member.
-func lacksAwarder(w *world.World, job *record.Job) bool {
-	if job.Lifecycle().AtMostOnce {
-		return !w.AwarderRemains(job)
-	}
-	return job.Spec.Once() // the record names no awarder yet
-}
-
-// isOldestMember reports whether this node is known to have joined before all other members. The lower ID wins a tie.
-func isOldestMember(w *world.World) bool {
-	self := w.Node(w.Self)
-	for id, node := range w.Nodes {
-		if !node.IsMember() {
-			continue
-		}
-		if node.Joined == 0 {
-			return false // a member whose join time is unknown could be the oldest
-		}
-		if node.Joined < self.Joined {
-			return false
-		}
-		if node.Joined == self.Joined && id < w.Self {
-			return false
-		}
-	}
-	return true
-}
-
-// isSyncedWithAllMembers reports whether every other member is alive and has synced with this node.
-func isSyncedWithAllMembers(w *world.World) bool {
-	for id, node := range w.Nodes {
-		if id == w.Self || !node.IsMember() {
-			continue
-		}
-		if !node.Alive || node.Unsynced {
-			return false
-		}
-	}
-	return true
+	return false
 }

@@ -22,14 +22,19 @@ func (w *World) Duty(key string, format int) Duty {
 	return Duty{self: w.Self, ranks: Ranks(key, format, w.Nodes), stale: !w.IsCaughtUp()}
 }
 
-// JobDuty returns the duty of coordinating the job, see [World.Ranks]. A job that runs at most once has only one
-// possible coordinator, so that node may act even with a stale view.
+// JobDuty returns the duty of coordinating the job, see [World.Ranks]. The single run of an at-most-once job has only one possible
+// coordinator, so that node may act even with a stale view.
 func (w *World) JobDuty(job *record.Job) Duty {
-	return Duty{
-		self:  w.Self,
-		ranks: w.Ranks(job),
-		stale: !w.IsCaughtUp() && !job.Lifecycle().AtMostOnce,
+	lifecycle := job.Lifecycle()
+	if lifecycle.AtMostOnce && lifecycle.Scheduled && w.MayReplaceAwarder(job) {
+		return Duty{self: w.Self, ranks: []api.NodeID{w.Self}}
 	}
+	return Duty{self: w.Self, ranks: w.Ranks(job), stale: !w.IsCaughtUp() && !hasFixedAwarder(job)}
+}
+
+// hasFixedAwarder reports whether no other node can have assigned the job's tasks while its awarder was unreachable.
+func hasFixedAwarder(job *record.Job) bool {
+	return job.Lifecycle().AtMostOnce && !job.Lifecycle().Scheduled
 }
 
 // IsFirst reports whether this node is first in line to perform the duty.
@@ -68,8 +73,8 @@ func (w *World) WhyJobStale(job *record.Job) *reason.Reason {
 	if w.IsCaughtUp() {
 		return nil
 	}
-	if job.Lifecycle().AtMostOnce {
-		return nil // only one node may assign the job's tasks
+	if hasFixedAwarder(job) {
+		return nil
 	}
 
 	createdMillis := job.Incarnation()

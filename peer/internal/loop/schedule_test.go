@@ -104,9 +104,50 @@ func TestClusterSchedule(t *testing.T) {
 	})
 }
 
-// If the tasks of a job run at most once, only one node begins its runs. When that is removed, another one does.
+// An at-most-once schedule continues without the node that took it, and no run starts twice, also after that node returns.
 func TestClusterScheduleOnce(t *testing.T) {
-	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
+	for _, tt := range []struct {
+		name        string
+		nodes, lost int // the first nodes are lost, among them the one that took the job
+		isKilled    bool
+	}{
+		{"one of three is killed", 3, 1, true},
+		{"one of three is cut off", 3, 1, false},
+		{"two of five are cut off", 5, 2, false},
+		{"three of six are cut off", 6, 3, false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			peertest.Test(t, peertest.Options{Nodes: tt.nodes}, func(t *testing.T, c *peertest.Cluster) {
+				c.Script(fake.Behaviour{Ends: true, RunFor: time.Second})
+				begun := c.Now()
+				spec := nightly("report", "*/2 * * * *")
+				spec.Restart.Policy = "no"
+				c.Submit(c.Nodes[0], spec)
+
+				// The loss comes just before the second run, so that the node does not notice it in time.
+				c.Pass(begun.Truncate(time.Hour).Add(4*time.Minute - time.Second).Sub(c.Now()))
+				if tt.isKilled {
+					c.Kill(c.Nodes[:tt.lost]...)
+				} else {
+					c.Split(c.Nodes[:tt.lost])
+				}
+				c.Pass(5 * time.Minute)
+				c.Heal()
+				c.RestartAll()
+				c.Pass(2 * time.Minute)
+
+				want := []string{"00:02", "00:04", "00:06", "00:08", "00:10"}
+				if got := minutesOf(c, begun); !slices.Equal(got, want) {
+					t.Errorf("tasks started at %q, want %q", got, want)
+				}
+			})
+		})
+	}
+}
+
+// Without a majority, an at-most-once schedule waits for the node that took it, or for its removal.
+func TestClusterScheduleOnceWithoutMajority(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 2}, func(t *testing.T, c *peertest.Cluster) {
 		c.Script(fake.Behaviour{Ends: true, RunFor: time.Second})
 		spec := nightly("report", "* * * * *")
 		spec.Restart.Policy = "no"
