@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -44,7 +45,7 @@ func (p part) priority() {
 
 const maxAttemptsKey = "x-orch-max-attempts"
 
-// maxAttempts applies the key x-orch-max-attempts. An empty value, as from an unset variable, means no limit.
+// maxAttempts applies the key x-orch-max-attempts. An empty value, as from an unset variable, means the default, and 0 means no limit.
 func (p part) maxAttempts() {
 	text := strings.Join(p.extension(maxAttemptsKey), ",")
 	if text == "" {
@@ -60,17 +61,10 @@ func (p part) maxAttempts() {
 		p.refuse(at, "a pre_start step runs at most once")
 	case n > 0 && p.job.Type == api.ServiceJob:
 		p.refuse(at, "only a batch job can have a limit on attempts: set deploy.mode to replicated-job, or add x-orch-schedule")
+	case n > 1 && p.derived[p.Name].triggers != nil && p.job.Schedule == "":
+		p.warn(at, "ignored: a job without a schedule runs once, as a one-off command")
 	default:
-		p.job.MaxAttempts = n
-	}
-
-	// A top-level job has no restart key, and runs at most once unless it asks for more attempts.
-	triggers := p.derived[p.Name].triggers
-	if triggers != nil && n > 1 {
-		if len(triggers.Schedule) == 0 {
-			p.warn(at, "ignored: a job without a schedule runs once, as a one-off command")
-		}
-		p.job.Restart.Policy = "on-failure"
+		p.job.MaxAttempts = cmp.Or(n, api.UnlimitedAttempts)
 	}
 }
 

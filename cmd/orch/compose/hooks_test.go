@@ -70,7 +70,7 @@ func TestJobs(t *testing.T) {
 	for _, j := range p.Jobs() {
 		got = append(got, fmt.Sprintf("%s,%s,%s,%t", j.Name, j.Schedule, j.TimeZone, j.Once()))
 	}
-	want := []string{"shop-sync,0 3 * * *,,true", "shop-sync-2,0 9 * * 1,Europe/Paris,true"}
+	want := []string{"shop-sync,0 3 * * *,,false", "shop-sync-2,0 9 * * 1,Europe/Paris,false"}
 	if !slices.Equal(got, want) || !slices.Equal(p.Disabled, []string{"shop-other"}) || len(p.Findings) > 0 {
 		t.Errorf("got %q without %q, and %v; want %q without shop-other", got, p.Disabled, p.Findings, want)
 	}

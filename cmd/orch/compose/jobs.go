@@ -48,6 +48,7 @@ func (p *Project) deriveJobs() error {
 			}
 			maps.Copy(s.Extensions, j.Extensions)
 			if len(j.Triggers.Schedule) > 0 {
+				s.Restart = "" // as with x-orch-schedule, the node tries each run once
 				s.Extensions["x-orch-schedule"] = j.Triggers.Schedule[i].Cron
 				s.Extensions["x-orch-time-zone"] = j.Triggers.Schedule[i].Timezone
 			}

@@ -31,7 +31,9 @@ var keys = []key{
 	honoured("services.extends.service", ""),
 	honoured("services.profiles", "`--profile`, or COMPOSE_PROFILES"),
 	honoured("services.scale", "").becomes("replicas"),
-	honoured("services.restart", "by default, a service restarts only after a failure"),
+	honoured("services.restart",
+		"by default, a service restarts only after a failure, and not at all if another waits for it to complete. "+
+			"`on-failure:N` allows N restarts on all nodes together"),
 	honoured("services.depends_on", "applies during `orch deploy`. When a node fails, its tasks restart in any order"),
 	honoured("services.depends_on.condition", ""),
 	honoured("services.depends_on.required", ""),
@@ -134,7 +136,8 @@ var keys = []key{
 		becomes("priority").sets(part.priority),
 	honoured("services.x-orch-time-limit", "how long a task of a batch job or a schedule may run before it counts as failed, such as `30m`").
 		becomes("time_limit").sets(func(p part) { p.duration("x-orch-time-limit", &p.job.TimeLimit) }),
-	honoured("services.x-orch-max-attempts", "how many times a task of a batch job or a schedule may fail in one run, such as `3`").
+	honoured("services.x-orch-max-attempts",
+		"how many times a task of a batch job may fail in one run: by default 3, and 1 with a schedule. `0` means no limit").
 		becomes("max_attempts").sets(part.maxAttempts),
 	honoured("services.x-orch-apart", "an anti-affinity group, such as `db`: the project's services in one group never share a node").
 		becomes("apart").sets(part.apart),
@@ -338,7 +341,7 @@ var keys = []key{
 	honoured("services.deploy.placement.max_replicas_per_node", "").becomes("max_per_node"),
 	honoured("services.deploy.restart_policy", ""),
 	honoured("services.deploy.restart_policy.condition", ""),
-	honoured("services.deploy.restart_policy.max_attempts", "after that, the task starts on another node").
+	honoured("services.deploy.restart_policy.max_attempts", "how many restarts are allowed on all nodes together").
 		becomes("restart/attempts"),
 	ignored("services.deploy.restart_policy.delay", "the restart delay grows automatically after each failure"),
 	ignored("services.deploy.restart_policy.window", "earlier failures stop counting once a task has run for ten minutes"),

@@ -29,7 +29,7 @@ func (p part) recordHostBindings() {
 			bindings = append(bindings, network.Name+"="+address)
 		}
 	}
-	if len(bindings) > 0 && p.job.Type != api.BatchJob { // a new label would run a batch job again
+	if len(bindings) > 0 {
 		p.job.Labels[api.LabelHostBindings] = strings.Join(bindings, ",")
 	}
 }

@@ -168,7 +168,8 @@ func (p *Project) RestartOnlyAsWritten() {
 	for name, s := range p.Services {
 		deploy := *cmp.Or(s.Deploy, &types.DeployConfig{})
 		restarts := s.Restart != "" && s.Restart != types.RestartPolicyNo || deploy.RestartPolicy != nil
-		if restarts || s.Extensions[maxAttemptsKey] != nil || p.derived[name].path != nil {
+		hasOwnLimit := s.Extensions[maxAttemptsKey] != nil || s.Extensions["x-orch-schedule"] != nil
+		if restarts || hasOwnLimit || p.derived[name].path != nil {
 			continue
 		}
 		update := *cmp.Or(deploy.UpdateConfig, &types.UpdateConfig{})

@@ -55,7 +55,8 @@ func (m *maker) service(c types.ServiceConfig) Service {
 			p.refuse(p.at("build"), "the service must specify an image when builds are disabled")
 		}
 	}
-	p.typeAndRestart()
+	p.typeAndSchedule()
+	p.restartPolicy()
 	p.autoscale()
 	p.environment()
 	p.pullPolicy()
@@ -105,18 +106,10 @@ func (p part) labels() {
 	}
 }
 
-// typeAndRestart sets the type of the job, its number of tasks, its schedule and its restart policy.
-func (p part) typeAndRestart() {
+// typeAndSchedule sets the type of the job, its number of tasks and its schedule.
+func (p part) typeAndSchedule() {
 	p.job.Replicas = p.GetScale()
-	policy, attempts, _ := strings.Cut(p.Restart, ":")
 	if d := p.Deploy; d != nil {
-		if r := d.RestartPolicy; r != nil {
-			policy = map[string]string{"any": "always", "none": "no"}[r.Condition]
-			policy = cmp.Or(policy, r.Condition)
-			if r.MaxAttempts != nil {
-				attempts = strconv.FormatUint(*r.MaxAttempts, 10)
-			}
-		}
 		switch d.Mode {
 		case "", "replicated":
 		case "global":
@@ -133,11 +126,28 @@ func (p part) typeAndRestart() {
 			p.job.Type = api.BatchJob
 		}
 	}
+}
+
+// restartPolicy sets whether and how often the job's tasks are restarted. The job has its type and schedule by then.
+func (p part) restartPolicy() {
+	policy, attempts, _ := strings.Cut(p.Restart, ":")
+	if p.Deploy != nil && p.Deploy.RestartPolicy != nil {
+		r := p.Deploy.RestartPolicy
+		policy = map[string]string{"any": "always", "none": "no"}[r.Condition]
+		policy = cmp.Or(policy, r.Condition, "on-failure")
+		if r.MaxAttempts != nil {
+			attempts = strconv.FormatUint(*r.MaxAttempts, 10)
+		}
+	}
+
 	switch policy {
 	case "no", "on-failure":
 		p.job.Restart.Policy = policy
 	case "": // a program that has done its work stays ended, as with Docker; one that fails is started again
 		p.job.Restart.Policy = "on-failure"
+		if p.awaited(p.Name) && p.job.Schedule == "" {
+			p.tryOnce()
+		}
 	case "always", "unless-stopped":
 		if p.awaited(p.Name) { // else it would never be said to have ended
 			p.job.Restart.Policy = "on-failure"
@@ -145,15 +155,27 @@ func (p part) typeAndRestart() {
 	default:
 		p.refuse(p.at("restart"), "invalid restart policy %q: expected always, unless-stopped, on-failure or no", policy)
 	}
+
 	if attempts != "" {
 		n, err := strconv.Atoi(attempts)
 		if err != nil {
 			p.refuse(p.at("restart"), "%q is not a number of restarts", attempts)
 		}
 		if n > 0 { // 0 is no limit
-			p.job.Restart.Attempts = min(n, 1000)
+			p.job.MaxRestarts = min(n, api.MaxRestartCount)
+			p.job.Restart.Attempts = p.job.MaxRestarts
 		}
 	}
+}
+
+// tryOnce keeps a failed task from running again, since a migration would repeat on its own partial result. A batch job gets one
+// attempt, because its policy "no" would also rule out a new start after the loss of a node.
+func (p part) tryOnce() {
+	if p.job.Type == api.BatchJob {
+		p.job.MaxAttempts = 1
+		return
+	}
+	p.job.Restart.Policy = "no"
 }
 
 // swarmTemplate matches the templates that Docker Swarm fills in and orch does not, such as {{.Node.Hostname}}.
