@@ -66,23 +66,21 @@ func (j *Job) HasRun(due, now time.Time) bool {
 // KeepsRun reports whether a batch job can take a new spec without interrupting its current run.
 func (j *Job) KeepsRun(spec *api.Job) bool {
 	old := &j.Spec
-	if old.ChangesOnlyScheduling(*spec) {
-		return true
-	}
-
-	sameTasks := old.Type == spec.Type && old.Replicas == spec.Replicas && old.Once() == spec.Once()
-	if !sameTasks {
+	if old.Type != spec.Type {
 		return false
 	}
 
-	// A spec with a schedule applies from the next run.
+	// A spec with a schedule applies from the next run, but additional tasks would start at once.
+	sameTasks := old.Replicas == spec.Replicas
 	if LifecycleOf(spec).Scheduled {
-		return true
+		return sameTasks
 	}
 
 	// A job that loses its schedule keeps a run that has already begun.
-	awaitsFirstRun := j.Timer.AwaitsFirstRun
-	return j.Lifecycle().Scheduled && !awaitsFirstRun
+	if j.Timer.AwaitsFirstRun {
+		return false
+	}
+	return j.Lifecycle().Scheduled && sameTasks || old.SameWork(*spec)
 }
 
 // writtenBySchedule reports whether a coordinator wrote this version for the job's schedule.

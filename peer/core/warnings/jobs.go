@@ -88,7 +88,7 @@ func (w Write) repeatedWork() []api.Warning {
 	if detail == "" {
 		return nil
 	}
-	return one(api.WarnWorkRepeated, old.Name, detail, "only priority, max_attempts and apart can be changed without a restart")
+	return one(api.WarnWorkRepeated, old.Name, detail, "a change of resources, placement, labels or retries keeps the progress")
 }
 
 // StartsOver describes the tasks that a batch job repeats if next replaces it, or returns "" if there are none. Old needs its status.
@@ -97,7 +97,7 @@ func StartsOver(old, next api.Job) string {
 		return ""
 	}
 	begun := old.Status.Running + old.Status.Complete
-	if begun == 0 || len(old.Differs(next)) == 0 || old.ChangesOnlyScheduling(next) {
+	if begun == 0 || old.SameWork(next) {
 		return ""
 	}
 

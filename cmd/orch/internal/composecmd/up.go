@@ -198,13 +198,13 @@ func (u *up) translate(p *project, named []string) (sc script, _ error) {
 		named = all
 	}
 
-	sc.add(resume, namesOf(filter(p.selected(all), isPaused))) // a deploy would run them now
 	if u.aborts() {
 		u.rewind(&sc, p, all)
 	}
 
 	next.source.Services, next.scale = named, u.scale
 	next.options.Recreate, next.options.NoDeps = u.forceRecreate, u.noDeps
+	next.options.RerunCompleted = true
 	next.options.PruneFlag = "--remove-orphans"
 	sc.steps = append(sc.steps, next)
 	return sc, nil

@@ -54,7 +54,7 @@ func (op *operation) deploy(ctx context.Context, c console.Client) error {
 	if err := op.preparer.prepareDeploy(ctx, c); err != nil {
 		return err
 	}
-	op.plan.finish()
+	op.plan.extractSteps()
 
 	err := op.applyAsRelease(ctx, c)
 	op.checkResult(ctx, c, err)
@@ -74,7 +74,7 @@ func (op *operation) dryRun(ctx context.Context, c console.Client) error {
 	if err := op.preparer.values.send(ctx, c); err != nil {
 		return err
 	}
-	op.plan.finish()
+	op.plan.extractSteps()
 	return op.planner.preview(ctx, c)
 }
 

@@ -53,7 +53,8 @@ func TestDeployInOrder(t *testing.T) {
 	i, err := f.Find("shop-migrate")
 	testkit.Must(t, err)
 	f.JobList[i].Status = &api.Status{State: api.JobComplete, Wanted: 1, Over: true}
-	runDeploy(t, f).Want(t, exit.Done).WantCalls(t, "restart shop-migrate")
+	runDeploy(t, f).Want(t, exit.Done, "shop is up to date").WantCalls(t, "")
+	runDeploy(t, f, "migrate").Want(t, exit.Done).WantCalls(t, "restart shop-migrate")
 }
 
 // TestDeployNeedsEachOther has a service that is healthy only once another one runs, which starts after it.

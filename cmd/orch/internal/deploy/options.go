@@ -32,6 +32,9 @@ type Options struct {
 	Pull      PullPolicy
 	Build     BuildOptions
 
+	// RerunCompleted runs awaited services again even if they have succeeded and are unchanged, as docker compose up does.
+	RerunCompleted bool
+
 	// PruneFlag is the command's flag that sets Prune, for hints. The default is --prune.
 	PruneFlag string
 

@@ -128,19 +128,18 @@ func TestDeployMakesEachVolumeOnce(t *testing.T) {
 	}
 }
 
-// A step that is complete would run again if it got the constraint of a service that joins its group.
+// A completed step gets the constraint of a service that joins its group, and no change that would run it again.
 func TestDeployRunsACompletedStepOnce(t *testing.T) {
 	const step = "volumes: {v: {}}\nservices:\n  migrate: {image: x, deploy: {mode: replicated-job}, volumes: [\"v:/v\"]}\n"
 	const web = "  web: {image: x, volumes: [\"v:/v\", \"./logs:/logs\"]}\n"
 	f := groupCluster(t, step)
 	runDeploy(t, f).Want(t, exit.Done)
 	f.JobList[0].Status.State = api.JobComplete
+	before := f.JobList[0]
 	testkit.Write(t, "compose.yaml", step+web)
 	runDeploy(t, f).Want(t, exit.Done)
-	if got := f.JobList[0].Generation; got != 1 {
-		t.Errorf("the step has generation %d, want 1", got)
+	if got := f.JobList[0]; !before.SameWork(got) {
+		t.Errorf("got changes to %q, want the same work", before.Differs(got))
 	}
-	testkit.Write(t, "compose.yaml", strings.Replace(step, "image: x", "image: y", 1)+web)
-	runDeploy(t, f).Want(t, exit.Done)
 	wantConstraints(t, f, onNode+string(f.NodeList[0].ID), "shop-migrate", "shop-web")
 }

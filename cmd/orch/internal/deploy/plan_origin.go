@@ -35,7 +35,7 @@ func (pf *projectFiles) checkOrigin() error {
 	}
 
 	for i := range pf.plan.Services {
-		pf.plan.setLabel(&pf.plan.Services[i].Job, api.LabelOrigin, origin)
+		pf.plan.Services[i].Job.Labels[api.LabelOrigin] = origin
 	}
 	return nil
 }

@@ -21,7 +21,8 @@ import (
 // The step jobs remain in the cluster until the service is written. If a deploy is killed, they tell the next deploy what to wait for, and
 // tell the nodes why the service is stopped.
 
-// extractSteps moves the pre_start steps from the plan's list of services to p.steps.
+// extractSteps moves the pre_start steps from the plan's list of services to p.steps. It must be called after the last change to
+// images and files.
 func (p *plan) extractSteps() {
 	p.steps = map[string][]api.Job{}
 	ownerOfStep := map[string]string{}

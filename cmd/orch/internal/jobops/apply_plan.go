@@ -253,6 +253,6 @@ func (p *applyPlan) warnOfEffects() {
 // WarnOfStartingOver warns if replacing old by job repeats tasks of a batch job that have begun.
 func WarnOfStartingOver(report output.Reporter, old, job api.Job) {
 	if detail := warnings.StartsOver(old, job); detail != "" {
-		report.Warnf("%s. Only --priority, --max-attempts and --apart can be changed without a restart", detail)
+		report.Warnf("%s, because it changes what the tasks run", detail)
 	}
 }
