@@ -255,7 +255,7 @@ func TestTranslation(t *testing.T) {
 		{call{stopped, "start", ""}, "restart shop-db; restart shop-web; restart --no-run shop-report", ""},
 		{call{stopped, "restart", ""}, "restart --in-place shop-db; restart --in-place shop-web; restart --no-run shop-report", ""},
 		{call{stopped, "start report", ""}, "restart shop-report", ""},
-		{call{stopped, "up -d", ""}, "restart --no-run shop-report; deploy", ""},
+		{call{stopped, "up -d", ""}, "deploy", ""},
 		{call{elsewhere, "up -d --take-over --without-data", ""}, "deploy --without-data --take-over", ""},
 		{call{removed, "start", ""}, "", "hint: to deploy them, run: orch compose up -d"},
 		{call{running, "restart", ""}, "restart --in-place shop-db; restart --in-place shop-web", ""},
