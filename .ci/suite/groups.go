@@ -158,8 +158,8 @@ var slow = []string{
 
 // createNetworks are the packages whose tests call testkit.EnterNetwork or testkit.NeedNetwork.
 var createNetworks = []string{
-	"gossip/discover", "peer/addresses/lan", "runtime/docker/internal/listens", "runtime/gateway", "runtime/internal/bridgefilter",
-	"runtime/internal/snat",
+	"gossip/discover", "gossip/transport/subnet", "peer/addresses/lan", "runtime/docker/internal/listens", "runtime/gateway",
+	"runtime/internal/bridgefilter", "runtime/internal/snat",
 }
 
 // smoke reports whether t is among the few tests of real nodes that make test runs.
