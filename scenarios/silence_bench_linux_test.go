@@ -2,6 +2,7 @@ package scenarios_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -109,20 +110,35 @@ func BenchmarkUnplugBesideFarNode(b *testing.B) {
 					job.Constraints = []string{"node.hostname!=" + far.Name}
 					placeOnePerNode(ctx, b, l, job)
 				}
-				return timeRepair(ctx, b, l, "web", victim)
+				return timeRepair(ctx, b, l, "web", (*lab.Lab).UnplugHosts, victim)
 			}))
 		})
 	}
 }
 
-// BenchmarkUnplugMost measures the time from the power cut of four of five machines until a single worker runs on the fifth.
+// BenchmarkUnplugMost measures the time from the power cut of four of five machines until a single worker runs on the fifth. It also
+// kills and freezes them instead.
 func BenchmarkUnplugMost(b *testing.B) {
-	besideRelease(b, "worker", func(b *testing.B, cfg lab.Config) {
-		reportRepairs(b, inNewClusters(b, 5, cfg, func(ctx context.Context, l *lab.Lab) time.Duration {
-			survivor := others(l, placeWorker(ctx, b, l))[0]
-			return timeRepair(ctx, b, l, "worker", others(l, survivor)...)
-		}))
-	})
+	for _, fault := range []struct {
+		name  string
+		begin hostFault
+	}{{"unplug", (*lab.Lab).UnplugHosts}, {"kill", (*lab.Lab).KillHosts}, {"freeze", freezeHosts}} {
+		besideRelease(b, fault.name, func(b *testing.B, cfg lab.Config) {
+			reportRepairs(b, inNewClusters(b, 5, cfg, func(ctx context.Context, l *lab.Lab) time.Duration {
+				survivor := others(l, placeWorker(ctx, b, l))[0]
+				return timeRepair(ctx, b, l, "worker", fault.begin, others(l, survivor)...)
+			}))
+		})
+	}
+}
+
+// freezeHosts is a [hostFault].
+func freezeHosts(l *lab.Lab, ctx context.Context, began func(), nodes ...*lab.Node) (err error) {
+	began()
+	for _, n := range nodes {
+		err = errors.Join(err, l.FreezeHost(ctx, n))
+	}
+	return err
 }
 
 // BenchmarkFirstAlert measures the time from a fault among five nodes until the first node lists an alert about a connection.
@@ -191,20 +207,24 @@ func placeWorker(ctx context.Context, b *testing.B, l *lab.Lab) *lab.Node {
 	return l.NodeByID(tasksOf(ctx, b, l.Nodes()[0], "worker")[0].Node)
 }
 
-// timeRepair unplugs the victims, and returns the time until all tasks whose names have the prefix run on other nodes.
-func timeRepair(ctx context.Context, b *testing.B, l *lab.Lab, prefix string, victims ...*lab.Node) time.Duration {
+// timeRepair ends the victims, and returns the time until all tasks whose names have the prefix run on other nodes.
+func timeRepair(ctx context.Context, b *testing.B, l *lab.Lab, prefix string, fault hostFault, victims ...*lab.Node) time.Duration {
+	isVictim := func(n *lab.Node) bool { return slices.Contains(victims, n) }
+	witness := slices.DeleteFunc(l.Nodes(), isVictim)[0]
+	hasBegun := false
 	countRunning := func() int {
-		tasks, err := l.Alive()[0].Service().Tasks(ctx, api.TaskFilter{State: api.Running})
+		tasks, err := witness.Service().Tasks(ctx, api.TaskFilter{State: api.Running})
 		must(b, err)
 		return len(slices.DeleteFunc(tasks, func(task api.Task) bool {
-			return !strings.HasPrefix(task.Job, prefix) || l.NodeByID(task.Node).Unplugged()
+			return !strings.HasPrefix(task.Job, prefix) || hasBegun && isVictim(l.NodeByID(task.Node))
 		}))
 	}
 	calmDown(ctx, b)
 	want := countRunning()
 
 	var began time.Time
-	must(b, l.UnplugHosts(ctx, func() { began = time.Now() }, victims...))
+	must(b, fault(l, ctx, func() { began = time.Now() }, victims...))
+	hasBegun = true
 	return timeUntil(ctx, b, began, func() bool { return countRunning() == want })
 }
 
@@ -275,12 +295,12 @@ func unplugMachine(ctx context.Context, b *testing.B, o orchestrator, machines [
 	}
 	must(b, lab.Pause(ctx, 2*time.Second+rand.N(time.Second)))
 
-	victim.must("iptables -I INPUT -i eth0 -j DROP && iptables -I OUTPUT -o eth0 -j DROP")
+	victim.must("iptables -I INPUT -i eth0 -j DROP && iptables -I OUTPUT -o eth0 -j DROP && ip link set eth0 arp off")
 	began := time.Now()
 	took := timeUntil(ctx, b, began, func() bool { return runningOn(without(machines, victim)...) == len(machines) })
 
 	must(b, lab.Pause(ctx, time.Until(began.Add(rejoinTime)))) // a shorter outage would count as a stall, and damp the next round
-	victim.must("iptables -D INPUT -i eth0 -j DROP && iptables -D OUTPUT -o eth0 -j DROP")
+	victim.must("ip link set eth0 arp on && iptables -D INPUT -i eth0 -j DROP && iptables -D OUTPUT -o eth0 -j DROP")
 	must(b, o.remove(ctx, "web"))
 	timeUntil(ctx, b, began, func() bool { return runningOn(machines...) == 0 })
 	return took
