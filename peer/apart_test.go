@@ -214,9 +214,10 @@ func TestApartSeparatesRunningJobs(t *testing.T) {
 		t.Run(mover+" moves", func(t *testing.T) {
 			peertest.Test(t, peertest.Options{Nodes: 2}, func(t *testing.T, c *peertest.Cluster) {
 				n, free := c.Nodes[0], c.Nodes[1]
-				b := inGroup("b", 1)
+				a, b := peertest.Service("a", 1), inGroup("b", 1)
+				a.Update.Order, b.Update.Order = api.StartFirst, api.StartFirst
 				b.Constraints = constraints
-				runOnly(c, n, peertest.Service("a", 1), b)
+				runOnly(c, n, a, b)
 				hasAlert := func() bool {
 					alerts, err := n.Agent.Alerts(t.Context())
 					testkit.Must(t, err)
@@ -224,7 +225,8 @@ func TestApartSeparatesRunningJobs(t *testing.T) {
 				}
 
 				began := c.Now()
-				c.Put(n, inGroup("a", 1), api.WriteOptions{})
+				a.Apart = b.Apart
+				c.Put(n, a, api.WriteOptions{})
 				c.Within(time.Minute, "the alert", peertest.Is(hasAlert, true))
 
 				c.Did(free.Agent.ResumeNode(t.Context(), free.Name))

@@ -76,7 +76,9 @@ func TestClusterAlertOfALineThatComesAndGoes(t *testing.T) {
 func TestClusterAlertOfATaskThatRunsTwice(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 2}, func(t *testing.T, c *peertest.Cluster) {
 		c.Script(fake.Behaviour{HangStop: true})
-		c.Run(time.Minute, peertest.Service("web", 1))
+		web := peertest.Service("web", 1)
+		web.Update.Order = api.StartFirst
+		c.Run(time.Minute, web)
 		old := c.OwnerOf("web.0")
 		c.Script(fake.Behaviour{})
 		c.Did(old.Agent.DrainNode(t.Context(), old.Name, api.Draining{}))

@@ -136,6 +136,7 @@ func TestClusterSaysWhatServes(t *testing.T) {
 		}
 		j := peertest.Service("web", 1)
 		j.Update.FailureAction = api.FailurePause
+		j.Update.Order = api.StartFirst
 		c.Run(30*time.Second, j)
 		owner := c.OwnerOf("web.0")
 		old := owner.Containers()[0]

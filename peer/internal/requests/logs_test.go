@@ -351,6 +351,7 @@ func TestClusterRemembersAFailedVersion(t *testing.T) {
 			return fake.Behaviour{Output: []string{"fine"}}
 		})
 		web := peertest.Service("web", 1)
+		web.Update.Order = api.StartFirst
 		c.Run(10*time.Second, web)
 		web.Env = map[string]string{"X": "crash"}
 		c.Did(c.Nodes[0].Agent.Put(t.Context(), web, api.WriteOptions{}))
