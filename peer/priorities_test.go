@@ -102,6 +102,7 @@ func TestPriorityStopsNothingWithoutTheImage(t *testing.T) {
 func TestPriorityPreemptsForADrainButNotForAnUpdate(t *testing.T) {
 	onFourCPUs(t, 2, func(t *testing.T, c *peertest.Cluster) {
 		shop := urgentShop()
+		shop.Update.Order = api.StartFirst
 		c.Run(time.Minute, shop)
 		c.Run(time.Minute, workers(6))
 		since := c.Now()

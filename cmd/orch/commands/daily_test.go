@@ -167,7 +167,7 @@ func TestLostTaskShowsWhenItsNodeFailed(t *testing.T) {
 }
 
 func TestRollbackAfterADeployThatChangedNothing(t *testing.T) {
-	withReleases(t, 1, loneWeb, func(_ *testing.T, r *releaseRig) {
+	withReleases(t, 1, loneWeb+"    deploy: {update_config: {order: start-first}}", func(_ *testing.T, r *releaseRig) {
 		r.do("TAG=1 deploy", exit.Done)
 		r.do("TAG=2 deploy", exit.Done)
 		r.do("TAG=bad deploy", exit.Failed)
