@@ -56,6 +56,7 @@ func TestClusterStartsOnceDespiteASlowWinner(t *testing.T) {
 func TestClusterUpdatesOnceDespiteASlowWinner(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
 		job := peertest.Service(awardedAway(c), 1)
+		job.Update.Order = api.StartFirst // so that the first award is accepted
 		startJob(c, job)
 		c.Pass(time.Second)
 		interceptFirstAward(c, func(s network.Stream, serve network.StreamHandler) {

@@ -60,7 +60,7 @@ func TestDryRunPredictsRoom(t *testing.T) {
 
 func TestDryRunPredictsDowntime(t *testing.T) {
 	onSmallNodes(t, 1, func(t *testing.T, o *operator) {
-		o.orch("run --name web --reserve-cpu 1 v1", exit.Done)
+		o.orch("run --name web --reserve-cpu 1 --update-order start-first v1", exit.Done)
 		o.fillWithBatch("endless", 0)
 		for flags, want := range map[string]string{
 			"":                          "waits up to 30s",
