@@ -35,7 +35,8 @@ func TestDial(t *testing.T) {
 		"the router is missing":      {"route add default via 192.0.2.1", "198.51.100.9:7072", false},
 		"a route rejects the host":   {"route add unreachable 192.0.2.9", "192.0.2.9:7072", false},
 		"a tunnel is broken": {
-			"link add vpn up type vxlan id 1 remote 192.0.2.9 dstport 4789\naddress add 198.51.100.2/24 dev vpn", "198.51.100.9:7072", false,
+			"link add vpn up type vxlan id 1 remote 192.0.2.9 dstport 4789\naddress add 198.51.100.2/24 dev vpn",
+			"198.51.100.9:7072", false,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
