@@ -285,7 +285,7 @@ func TestUpdateWithMaxRestartsRollsBack(t *testing.T) {
 	asOperator(t, func(t *testing.T, o *operator) {
 		for _, order := range []string{"start-first", "stop-first"} {
 			o.orch("run --restart on-failure:1 --name "+order+" --update-order "+order+" v1", exit.Done)
-			o.orch("update --image bad "+order, exit.Failed, "rolled back")
+			o.orch("update --image bad "+order, exit.Failed, "Rolled back")
 			o.runs(order, "v1")
 		}
 	})
