@@ -8,7 +8,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
-// This script has a host sleep while the others do the run of a job. It wakes before its network does. The run must not be repeated.
+// This script has a host sleep while the others do the run of a job. It wakes before its network does. It must neither repeat the run
+// nor replace the tasks of a service.
 var _ = register(Script{
 	Name: "laptop-wakes",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -17,14 +18,23 @@ var _ = register(Script{
 			p.add(0, i, "ahead", 0)
 		}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobScheduled, 1+rng.IntN(2))
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", p.Nodes)
 		laptop := rng.IntN(p.Nodes)
 		sleeps := at + time.Duration(2+rng.IntN(10))*time.Second
 		wakes := firstRun - ahead + time.Duration(2+rng.IntN(8))*time.Second
 		p.add(sleeps, laptop, "pause", wakes-sleeps)
 		p.add(sleeps, laptop, "isolate", wakes-sleeps+15*time.Second)
+		p.add(wakes+14*time.Second, laptop, "waited", 0)
 	},
 	steps: map[string]func(*Sim, *host, Step){
 		"ahead": func(_ *Sim, h *host, _ Step) { h.skew = ahead },
+		"waited": func(s *Sim, h *host, _ Step) {
+			for _, c := range h.engine.containers {
+				if c.Labels.Job == "web" && c.Labels.Epoch > 1 {
+					s.violate("twice", "%s has started %s before it has caught up", h.name, c.Labels.Task())
+				}
+			}
+		},
 	},
 	bugs: []Bug{
 		plant("act-after-sleep", "a node that has slept catches up before it acts for others", core.Faults{Bug: planted.ActsAfterSleep}),

@@ -30,13 +30,9 @@ var _ = register(Script{
 		p.minority = cut
 		p.split(cut.from, cut.hosts, cut.until-cut.from)
 
-		// Gossip reports one death early, and one return late.
-		for i := range cut.hosts {
-			early, late := cut.hosts+rng.IntN(p.Nodes-cut.hosts), cut.hosts+rng.IntN(p.Nodes-cut.hosts)
-			p.Steps = append(p.Steps,
-				Step{At: cut.from + time.Second, Do: "err", Host: i, Peer: early, For: detection},
-				Step{At: cut.until - time.Second, Do: "err", Host: i, Peer: late, For: 10 * time.Second})
-		}
+		// Gossip reports the death of a worker's host early, and its return late.
+		p.addOf(cut.from+time.Second, "owner", "api", "miss", detection)
+		p.addOf(cut.until-time.Second, "owner", "api", "miss", 15*time.Second)
 
 		p.addWrite(cut.from+time.Duration(1+rng.IntN(10))*time.Second, 0, "submit", cut.newJob, 1)
 		p.addWrite(cut.from+28*time.Second, 0, "expect", cut.newJob, 1)
@@ -47,6 +43,13 @@ var _ = register(Script{
 	steps: map[string]func(*Sim, *host, Step){
 		"ahead":  func(_ *Sim, h *host, _ Step) { h.skew = ahead },
 		"expect": expectRunning,
+		"miss": func(s *Sim, h *host, st Step) {
+			for _, o := range s.hosts[:s.plan.minority.hosts] {
+				if o.agent != nil && h.index >= s.plan.minority.hosts {
+					o.agent.wrong[h.id] = s.now + st.For
+				}
+			}
+		},
 	},
 	bugs: []Bug{
 		plant("minority-takes-over", "a node takes over workers and batch tasks only with half of the members", core.Faults{
