@@ -24,7 +24,7 @@ func (s *Sim) accepted(a, from *agent, recs []gossip.Record) {
 			s.violate("unwanted", "%s accepts %s, although its own table does not want the slot", a.host.name, r)
 		}
 		s.checkPlace(a.host, k.Job)
-		s.checkTakeover(a, k)
+		s.checkTakeover(a, from, k)
 		award := fmt.Sprintf("%s of %s", r, from.boot)
 		s.note("accept", a.host.name, award)
 		if other, ok := s.given[award]; ok && other != a.id {

@@ -56,7 +56,8 @@ var _ = register(Script{
 			World: func(w *world.World) { w.Minority = nil },
 		}),
 		plant("deaths-add-up", "only members that have answered after a death count for a takeover", core.Faults{Bug: planted.AddsUpDeaths}),
-		plant("hurry-after-partition", "after a partition, all members get time to return", core.Faults{Bug: planted.HurriesAfterPartition}),
+		plant("hurry-after-partition", "after a partition, all members get time to return",
+			core.Faults{Bug: planted.HurriesAfterPartition}).from(3),
 	},
 })
 

@@ -43,11 +43,11 @@ func mustRunOnce(j *record.Job) bool {
 	return isWorker || j.Spec.Type == api.BatchJob
 }
 
-// checkTakeover checks that a host of the plan's minority accepts no worker or batch task that the majority can run, once the
+// checkTakeover checks that a host of the plan's minority awards no worker or batch task that the majority can run, once the
 // partition has begun.
-func (s *Sim) checkTakeover(a *agent, k record.SlotKey) {
+func (s *Sim) checkTakeover(a, from *agent, k record.SlotKey) {
 	cut := s.plan.minority
-	if a.host.index >= cut.hosts || s.now < cut.from {
+	if from.host.index >= cut.hosts || s.now < cut.from {
 		return
 	}
 
@@ -56,7 +56,7 @@ func (s *Sim) checkTakeover(a *agent, k record.SlotKey) {
 		return
 	}
 
-	// After the repair, the host may get new work again, but still none that runs in the majority.
+	// After the repair, the host may award new work again, but still none that runs in the majority.
 	if s.now < cut.until {
 		s.violate("repeated", "%s accepts %s, although it is cut off", a.host.name, k)
 	}
