@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -43,6 +44,9 @@ func (v *versions) add(old, successor *record.Job) {
 	if successor.UserStamp() == old.UserStamp() {
 		return // the job's schedule made the change, not a user
 	}
+	if isRewrittenTwice(old, successor) {
+		return
+	}
 
 	// The history needs neither the previous spec nor the older idempotency keys.
 	trimmed := *old
@@ -58,6 +62,13 @@ func (v *versions) add(old, successor *record.Job) {
 	if successor.Removed || recreated {
 		v.markGone(old.Spec.Name)
 	}
+}
+
+// isRewrittenTwice reports whether two nodes have reinstated the same version of a job, so that only the writers differ.
+func isRewrittenTwice(a, b *record.Job) bool {
+	stamp := a.Stamp
+	stamp.Writer = b.Stamp.Writer
+	return stamp == b.Stamp && a.UpdatedAt.Equal(b.UpdatedAt) && strings.HasPrefix(b.Stamp.Writer, record.AutoWriter)
 }
 
 // markConflicts marks the earlier versions that the winner of a conflict has overwritten too. The
