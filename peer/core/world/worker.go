@@ -84,6 +84,11 @@ func (w *World) MayGetWorkerBack(node api.NodeID) bool {
 		if task.State.Final() && w.Now.Sub(w.SlotChangedAt(task.Key)) > returnWait {
 			return false
 		}
-		return task.MovedFrom() == node || task.Owner() == node && w.WasStoppedToMove(job, task)
+		if task.Owner() != node {
+			return task.MovedFrom() == node
+		}
+
+		// A stopping worker counts too, because a leaving node may find itself empty before its next tick.
+		return task.State == api.Stopping && RunsAlone(&job.Spec, task) || w.WasStoppedToMove(job, task)
 	})
 }
