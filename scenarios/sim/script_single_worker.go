@@ -49,7 +49,7 @@ var _ = register(Script{
 	bugs: []Bug{
 		plant("worker-overlaps", "a single worker stops before its successor starts", core.Faults{Bug: planted.OverlapsWorkers}),
 		plant("worker-fails-running", "a single worker that misses its start timeout exits before the rollback",
-			core.Faults{Bug: planted.FailsRunningWorkers}).from(23),
+			core.Faults{Bug: planted.FailsRunningWorkers}).from(33),
 		plant("worker-stranded", "a single worker whose move fails starts again on its old node",
 			core.Faults{Bug: planted.StrandsMovedWorkers}).from(3),
 	},
