@@ -218,6 +218,7 @@ func (r *run) made(name string, copies int, env map[string]string) api.Job {
 	switch name[0] {
 	case 'b':
 		j.Type, j.Command = api.BatchJob, []string{"batch"}
+		j.MaxAttempts = api.UnlimitedAttempts // the faults may hit one task any number of times
 	case 'f':
 		j.OnPartition = "freeze"
 	case 'p':
