@@ -47,7 +47,7 @@ func (t *Tasks) startFlow(start action.Start, body func(*taskFlow, *runtime.Spec
 func (f *taskFlow) launch(spec *runtime.Spec) {
 	driver := f.job.Spec.Driver
 	if !f.tasks.machine.hasDriver(driver) {
-		f.reportStartError(errors.New("node has no driver " + driver), nil)
+		f.reportStartError(errors.New("node has no driver "+driver), nil)
 		return
 	}
 
