@@ -28,6 +28,6 @@ var _ = register(Script{
 	},
 	bugs: []Bug{
 		{Name: "more-writes-win", Rule: "a majority's change wins over any number of writes in a minority", Written: countWritesOnly},
-		{Name: "recreation-wins", Rule: "a majority's change is reinstated over a job that a minority has recreated", Written: keepRecreation},
+		{Name: "recreation-wins", Rule: "a majority's change is reinstated over a minority's recreation", Written: keepRecreation},
 	},
 })

@@ -35,7 +35,7 @@
 //   - A user's change raises the record's precedence if more than half of the members responded to its node. Every other write keeps the
 //     precedence, so no number of writes in a minority beats a majority's change that they lack. This applies to jobs and to the kinds
 //     with [Traits.HasPrecedence]. Tokens have none, because a revoked token must stay revoked.
-//   - A minority can still replace a majority's change with a later incarnation. Each node that had the change then writes it again, on top.
+//   - A minority can still replace a majority's change with a later incarnation. Each node that had the change then reinstates it.
 //   - A majority's removal wins over every other write to the same incarnation. A minority's removal loses only to a higher precedence.
 //   - Records are neither ordered nor rejected by their write time. A node with a wrong clock would otherwise overwrite the others, or be
 //     ignored. Only incarnations come from clocks, so a node whose clock is off by more than [MaxClockSkew] creates no jobs, and leaves
