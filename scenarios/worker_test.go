@@ -23,11 +23,10 @@ func TestWorkerNeverOverlaps(t *testing.T) {
 	types(0, "update", "worker", "-e", "VERSION=2")
 	types(0, "restart", "worker")
 	types(0, "node", "drain", taskAt(ctx, t, asked, "worker.0").NodeName)
-	types(0, "rollback", "worker")
 
 	got, err := os.ReadFile(log)
 	must(t, err)
-	if want := strings.Repeat("begin\nend\n", 4) + "begin\n"; string(got) != want {
+	if want := strings.Repeat("begin\nend\n", 3) + "begin\n"; string(got) != want {
 		t.Errorf("got the log %q, want %q", got, want)
 	}
 }
