@@ -27,7 +27,7 @@ func (e *Editor) hasCompleted(job *record.Job) bool {
 }
 
 // ignoresRotatedSecrets reports whether a batch job keeps its versions of secrets when it gets a client's spec, because newer ones would
-// make it start over. Sending an unfinished job again unchanged is the way to give it the current values.
+// make it start over. An unfinished job that is sent again unchanged does get the current values.
 func (e *Editor) ignoresRotatedSecrets(old *record.Job, spec api.Job) bool {
 	if !old.Lifecycle().HasOneRun() || spec.Schedule != "" || len(spec.Secrets) != len(old.Spec.Secrets) {
 		return false

@@ -30,7 +30,7 @@ in the file are not removed. The services of a Compose project are refused.
 
 The command lists the settings that change, without the values of variables. Tasks are replaced as
 with orch update. The file overrides earlier uses of orch scale and orch update. A stopped service
-remains stopped. Most changes make a batch job start over, even a stopped one.
+remains stopped. Changing what it runs makes a batch job start over, even a stopped one.
 
 The job keeps its image digest until the file names another image. With pull: always, any change
 also gets the newest image. To get it without a change, use orch update JOB --image IMAGE.

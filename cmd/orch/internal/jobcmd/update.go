@@ -52,7 +52,7 @@ func NewUpdateCommand(env *console.Env) *cobra.Command {
 labels. Other repeatable flags, such as -p, -v, --tmpfs and --constraint, replace all
 existing values. Arguments after -- are the new command. To update a job from a file, use orch apply.
 
-By default, tasks are replaced one at a time, and a failure rolls the job back. Most changes make a batch job start over.
+By default, tasks are replaced one at a time, and a failure rolls the job back. A new program or input restarts a batch job.
 
 Details:
 An empty value, as in --user "" or --tmpfs "", clears the setting or restores the image's
@@ -78,7 +78,7 @@ the command fails, or only warns if the job has no digest.
 
 Changing --replicas, --autoscale, --priority or labels does not restart a service's tasks.
 --constraint, --max-per-node and --apart move the tasks that violate them. A batch job starts
-over, unless only --priority, --max-attempts or --apart changes. A scheduled job finishes its
+over only if what it runs changes, such as its image or variables. A scheduled job finishes its
 current run, and uses the new version for the next.
 
 If another client changes the same field concurrently, nothing is overwritten and the exit
