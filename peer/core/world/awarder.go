@@ -67,6 +67,10 @@ func (w *World) AwarderSuccessor(job *record.Job) api.NodeID {
 		}
 	}
 
+	if members == 0 {
+		return w.Self // a first node that has yet to store its member record
+	}
+
 	tolerated := 0
 	if job.Lifecycle().Scheduled {
 		tolerated = min(2, (members-1)/2)
