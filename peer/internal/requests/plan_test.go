@@ -75,7 +75,7 @@ func TestClusterPlan(t *testing.T) {
 		check("three less", more, false, "update", map[string]int{"keep": 1, "stop": 3})
 		more.Env = map[string]string{"V": "2"}
 		moved := check("another environment", more, false, "update", map[string]int{"move": 1, "stop": 3})
-		if s := moved.Plan.Slots[3]; s.From == "" || s.Node == "" || s.Reason != "the job has changed" {
+		if s := moved.Plan.Slots[3]; s.From == "" || s.Node == "" || s.Reason != "the job has changed; the old task stops first" {
 			t.Errorf("a slot that is replaced: got %+v", s)
 		}
 		more.Type = api.BatchJob
