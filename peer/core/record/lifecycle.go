@@ -6,7 +6,7 @@ import "github.com/exitae337/orchestergo/api"
 // Code in peer should use this type instead of the job fields from which it is derived.
 type Lifecycle struct {
 	Global    bool // one slot on each node that may run the job, in place of numbered slots
-	Batch     bool // tasks run to completion. Such a job is never updated in place: another specification is a new incarnation
+	Batch     bool // tasks run to completion. A change of what they run is a new incarnation
 	Scheduled bool // a batch job that runs again by a cron schedule, each time as a new incarnation
 
 	// AtMostOnce says that no task of a batch job starts a second time, even if it is lost, so that one node alone awards them.

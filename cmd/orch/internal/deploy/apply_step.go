@@ -17,9 +17,6 @@ import (
 
 // A step is a batch job that runs at most once and must succeed before the command continues. A command never stops a running step.
 
-// labelRun is set to a random value, so that every write of a step starts a new run.
-const labelRun = "orch.run"
-
 // placementTimeout is how long a step may wait for a node before it is given up.
 const placementTimeout = 20 * time.Second
 
@@ -55,7 +52,7 @@ func (r stepRunner) run(ctx context.Context, job api.Job) (stepOutcome, error) {
 
 	// A batch job runs again only if it has changed, so give it a random label.
 	job.Labels = maps.Clone(job.Labels)
-	job.Labels[labelRun] = rand.Text()
+	job.Labels[api.LabelRun] = rand.Text() // every write of a step starts a new run
 
 	writeCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
