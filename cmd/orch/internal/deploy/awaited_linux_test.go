@@ -73,6 +73,34 @@ func TestCompletedMigrationRunsAgainOnlyOnRequest(t *testing.T) {
 	})
 }
 
+func TestCompletedMigrationRunsAgainIfItMayHaveNewInput(t *testing.T) {
+	const file = `x-orch-node-directory: n0:%s
+services:
+  migrate: {image: "app:1", pull_policy: never, command: work 1s 0, %s}
+  web:
+    image: "app:1"
+    pull_policy: never
+    environment: {RELEASE: "%d"}
+    depends_on: {migrate: {condition: service_completed_successfully}}
+    deploy: {update_config: {monitor: 1s}}
+`
+	dir := t.TempDir()
+	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
+		h.file(file, dir, "", 1)
+		h.wantRuns("deploy", exit.Done, 1)
+		h.wantRuns("deploy", exit.Done, 0)
+
+		// The new tasks of web may get another image under the same tag.
+		h.file(file, dir, "", 2)
+		h.wantRuns("deploy", exit.Done, 1)
+		h.wantRuns("deploy --force-recreate web", exit.Done, 1)
+
+		h.file(file, dir, "volumes: ['./sql:/sql']", 2)
+		h.wantRuns("deploy", exit.Done, 1)
+		h.wantRuns("deploy", exit.Done, 1)
+	})
+}
+
 func TestBothKindsOfScheduleAreTriedOnce(t *testing.T) {
 	for name, file := range map[string]string{
 		"service": `services: {migrate: {image: "app:1", command: work 1s 1, x-orch-schedule: "0 1 * * *"}}`,

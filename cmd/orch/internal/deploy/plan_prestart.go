@@ -86,14 +86,8 @@ func (p *plan) stepsToRun(ctx context.Context, c console.Client, s *compose.Serv
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 
-	// Do a dry run of the service, to find its image and whether it gets new tasks.
 	old := p.stored[s.Job.Name]
-	s.KeepReservation(old)
-	opts := p.writeOptions(s.Job)
-	if len(p.ports.oldOwners) > 0 {
-		opts.IfMatch = "" // giving up a port to another job may have changed the job's ETag
-	}
-	newJob, err := p.ports.dryRun(ctx, c, p.withDomainsKept(s.Job), opts)
+	newJob, err := p.dryRunService(ctx, c, s)
 	if err != nil {
 		return nil, err
 	}
@@ -115,6 +109,16 @@ func (p *plan) stepsToRun(ctx context.Context, c console.Client, s *compose.Serv
 	s.Job.Labels[api.LabelPreStart] = fingerprint.full
 	s.Job.Digest = newJob.Digest
 	return steps, nil
+}
+
+// dryRunService returns the job that writing the service would store, which shows its image and whether it gets new tasks.
+func (p *plan) dryRunService(ctx context.Context, c console.Client, s *compose.Service) (api.Job, error) {
+	s.KeepReservation(p.stored[s.Job.Name])
+	opts := p.writeOptions(s.Job)
+	if len(p.ports.oldOwners) > 0 {
+		opts.IfMatch = "" // giving up a port to another job may have changed the job's ETag
+	}
+	return p.ports.dryRun(ctx, c, p.withDomainsKept(s.Job), opts)
 }
 
 // getsNewTasks reports whether the service is new or its tasks will be replaced, given the dry run of its job.
