@@ -83,6 +83,7 @@ services:
     environment: {RELEASE: "%d"}
     depends_on: {migrate: {condition: service_completed_successfully}}
     deploy: {update_config: {monitor: 1s}}
+  db: {image: "db:1"}
 `
 	dir := t.TempDir()
 	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
@@ -94,6 +95,9 @@ services:
 		h.file(file, dir, "", 2)
 		h.wantRuns("deploy", exit.Done, 1)
 		h.wantRuns("deploy --force-recreate web", exit.Done, 1)
+
+		h.wantRuns("rm shop-db", exit.Done, 0)
+		h.wantRuns("deploy", exit.Done, 1)
 
 		h.file(file, dir, "volumes: ['./sql:/sql']", 2)
 		h.wantRuns("deploy", exit.Done, 1)
