@@ -162,11 +162,12 @@ func (f *taskFlow) reportStartError(err error, container *runtime.Container) {
 		report.NoPlatform = errors.Is(err, runtime.ErrNoPlatform)
 	}
 
-	if report.Failed && !report.NoPlatform {
-		report.FailedStart = f.Now
-	}
+	// A service keeps trying to start, so only an exit uses one of its restarts.
 	if f.job.Lifecycle().Batch {
 		report.Container = container // a program that has run uses an attempt
+		if report.Failed && !report.NoPlatform {
+			report.FailedStart = f.Now
+		}
 	}
 	f.tasks.report(report, f.Now)
 }

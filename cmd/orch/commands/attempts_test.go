@@ -281,6 +281,21 @@ func TestMaxRestartsOfAService(t *testing.T) {
 	})
 }
 
+func TestFailedStartUsesNoRestart(t *testing.T) {
+	asOperator(t, func(t *testing.T, o *operator) {
+		o.Script(fake.Behaviour{Ends: true, RunFor: 30 * time.Second, ExitCode: 1})
+		o.orch("run --name web --restart on-failure:1 v1", exit.Done)
+
+		o.Script(fake.Behaviour{StartErr: errors.New("no space left on device")})
+		o.Pass(time.Minute)
+		o.orch("inspect --format {{.Over}} web.0", exit.Done).WantOut(t, "false\n")
+
+		o.Script(fake.Behaviour{})
+		o.Pass(5 * time.Minute)
+		o.runs("web", "v1")
+	})
+}
+
 func TestUpdateWithMaxRestartsRollsBack(t *testing.T) {
 	asOperator(t, func(t *testing.T, o *operator) {
 		for _, order := range []string{"start-first", "stop-first"} {
