@@ -125,6 +125,7 @@ func TestClusterMinorityDoesItsOwnWork(t *testing.T) {
 		local := scheduled("local", "*/5 * * * *")
 		local.Constraints = []string{"node.id==" + string(alone.ID)}
 		c.Submit(alone, local)
+		c.Submit(alone, scheduled("shared", "@yearly"))
 		c.Pass(time.Minute)
 
 		cut := c.Now()
@@ -132,11 +133,13 @@ func TestClusterMinorityDoesItsOwnWork(t *testing.T) {
 		c.Submit(alone, peertest.Service("worker", 1))
 		c.Pass(time.Minute)
 		c.Submit(alone, peertest.Batch("batch", 1))
+		c.Submit(alone, scheduled("new", "*/2 * * * *"))
+		c.Put(alone, scheduled("shared", "*/2 * * * *"), api.WriteOptions{}) // the others still run its earlier version
 		c.Pass(4 * time.Minute)
 
-		for _, job := range []string{"local", "worker", "batch"} {
-			if got := startsOn(c, []*peertest.Node{alone}, cut, job); len(got) != 1 {
-				t.Errorf("%s: got the starts %q, want one", job, got)
+		for job, want := range map[string]int{"local": 1, "worker": 1, "batch": 1, "new": 2, "shared": 0} {
+			if got := startsOn(c, []*peertest.Node{alone}, cut, job); len(got) != want {
+				t.Errorf("%s: got the starts %q, want %d", job, got, want)
 			}
 		}
 	})

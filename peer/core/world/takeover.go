@@ -142,7 +142,8 @@ func (w *World) WhyNoRun(job *record.Job) *reason.Reason {
 	return nil
 }
 
-// FindMinorityForRun is [World.FindMinority] for the job's due run. It returns nil if only this side's nodes can do the run.
+// FindMinorityForRun is [World.FindMinority] for the job's due run. It returns nil if only this side's nodes can do the run,
+// or know the job.
 func (w *World) FindMinorityForRun(job *record.Job, since time.Time) *Minority {
 	minority := w.FindMinority(since)
 
@@ -150,7 +151,7 @@ func (w *World) FindMinorityForRun(job *record.Job, since time.Time) *Minority {
 	if job.Schedule.Last(job.NextRunAt, w.Now).Before(w.AwakeSince) {
 		minority = w.minorityAmong(w.AwakeSince, func(*Node) bool { return true })
 	}
-	if minority == nil {
+	if minority == nil || minority.missedCreationOf(job) {
 		return nil
 	}
 
@@ -197,6 +198,18 @@ func (m *Minority) mayKnow(w *World, job *record.Job) bool {
 		}
 	}
 	return false
+}
+
+// missedCreationOf reports whether all unreached members were dead already when the scheduled job was created. Each run changes the
+// job's dates, so only the stamp of its first version tells when that was.
+func (m *Minority) missedCreationOf(job *record.Job) bool {
+	stamp := job.UserStamp()
+	if stamp.Minor != 1 {
+		return false
+	}
+
+	created := time.UnixMilli(int64(stamp.Major))
+	return !slices.ContainsFunc(m.Unreached, func(n *Node) bool { return n.Alive || !n.AbsentSince.Before(created) })
 }
 
 func (m *Minority) describe(code reason.Code) *reason.Reason {
