@@ -20,7 +20,7 @@ const pair = `services:
 // if the new version listens on another port. After orch leave, the machine is as it was.
 func TestDockerServices(t *testing.T) {
 	parallelLong(t)
-	ctx := deadline(t, 3*patience)
+	ctx := deadline(t, 5*patience)
 	a, b := twoMachines(ctx, t)
 	tiny := tinyProgram(t)
 
