@@ -99,7 +99,7 @@ func (s *Sim) lost(t *gossip.Table) string {
 		if ok && s.minorityPrevails(cur, k.rec) {
 			return k.rec.String() + ", which a majority wrote, to a minority's change"
 		}
-		if ok && k.rec.Removed && !cur.Removed && cur.Stamp.Major == k.rec.Stamp.Major && !s.majorityMayPrevail(k.rec) {
+		if ok && s.undoesRemoval(cur, k.rec) {
 			return k.rec.String() + ", which was acknowledged" // a removal wins
 		}
 		if ok && cur.Stamp.Compare(k.rec.Stamp) >= 0 {
@@ -115,6 +115,11 @@ func (s *Sim) lost(t *gossip.Table) string {
 		return k.rec.String() + ", which was acknowledged"
 	}
 	return ""
+}
+
+// undoesRemoval reports whether the current record has wrongly won over an acknowledged removal of its incarnation.
+func (s *Sim) undoesRemoval(current, acked gossip.Record) bool {
+	return acked.Removed && !current.Removed && current.Stamp.Major == acked.Stamp.Major && !s.majorityMayPrevail(acked)
 }
 
 // someHealed reports whether one of the hosts was healed when the chaos ended.

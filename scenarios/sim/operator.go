@@ -35,9 +35,7 @@ func specOf(name string, replicas, version int) api.Job {
 	j.StartTimeout = api.Duration(20 * time.Second)
 	j.StopTimeout = api.Duration(time.Second)
 	j.Image = "fetched"
-	if name != jobWorker {
-		j.Update.Order = api.StartFirst // the scripts of updates expect an overlap, also with one replica
-	}
+	j.Update.Order = updateOrderOf(name)
 	switch name {
 	case "freeze":
 		j.OnPartition = "freeze"
@@ -71,8 +69,6 @@ func specOf(name string, replicas, version int) api.Job {
 		j.Constraints = []string{"node.labels.zone!=us"}
 	case jobPublished:
 		j.Ports = []api.Port{{Published: 80, Target: 80, Mode: api.PortIngress}}
-	case jobStopFirst:
-		j.Update.Order = api.StopFirst
 	case jobNoRollback:
 		j.Update.FailureAction = api.FailurePause
 	case jobFinishing:
@@ -87,6 +83,18 @@ func specOf(name string, replicas, version int) api.Job {
 	apartSpec(&j)
 	sidecarSpec(&j)
 	return j
+}
+
+// updateOrderOf returns the update order of the job of that name.
+func updateOrderOf(name string) string {
+	switch name {
+	case jobWorker:
+		return ""
+	case jobStopFirst:
+		return api.StopFirst
+	default:
+		return api.StartFirst // the scripts of updates expect an overlap, also with one replica
+	}
 }
 
 // write has the node on a host execute a user's change of a job, as its API does. The record goes to the node's own disk and to other

@@ -234,14 +234,18 @@ func (s *Sim) misplacedSlot(agents []*agent, j *record.Job, i int, have []*runti
 		// Gossip says that its node is alive, and no other node can know better.
 	case k.Job == "once" && s.spent(agents, rec, len(have)):
 		// Its one attempt is over, or may be.
-	case len(have) == 0 && (s.usedAllAttempts(rec) || s.lostOnlyTry(agents, j, rec)):
-	case len(have) == 0 && s.waitsForRemoval(agents, j, k):
+	case len(have) == 0 && s.mayStayDown(agents, j, k, rec):
 	case batch(k.Job):
 		return "unfinished: " + k.String() + " " + stateOf(rec)
 	default:
 		return s.misplacedService(agents, j, i, have)
 	}
 	return ""
+}
+
+// mayStayDown reports whether a slot needs no instance, because it has no try left or only a minority could take it over.
+func (s *Sim) mayStayDown(agents []*agent, j *record.Job, k record.SlotKey, rec *record.Assignment) bool {
+	return s.usedAllAttempts(rec) || s.lostOnlyTry(agents, j, rec) || s.waitsForRemoval(agents, j, k)
 }
 
 // mayStillRun reports whether rec says that a task runs the current version of j, or that a batch task is stopping.
