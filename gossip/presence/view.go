@@ -30,8 +30,10 @@ func (m *Membership) Dead(id string) (dead bool, why string, since time.Time) {
 	if m.detector == nil {
 		return false, "", time.Time{}
 	}
-	if dead, why, since = m.detector.dead(id); dead {
-		return dead, why, since
+
+	dead, why, since = m.detector.dead(id)
+	if dead {
+		return true, why, since
 	}
 	if halted := m.haltedSince(id); halted != nil {
 		return true, "not responding to gossip", *halted
