@@ -102,14 +102,8 @@ func (y *year) observe() {
 	}
 }
 
-func TestChecksOfMessagesAndDoublesNoticeTheirBugs(t *testing.T) {
+func TestChecksOfMessagesNoticeTheirBugs(t *testing.T) {
 	t.Parallel()
-	lateBoot := func(job string) func(*year) {
-		return func(y *year) {
-			y.play(job + "\norch node resume m3\ncrash m3\nwait 150s")
-			y.bootLate(y.named("m3"))
-		}
-	}
 	for want, tt := range map[check]struct {
 		bug    planted.Bug
 		script func(*year)
@@ -135,12 +129,27 @@ func TestChecksOfMessagesAndDoublesNoticeTheirBugs(t *testing.T) {
 				orch node label m2 zone=a
 				wait 2m`)
 		}},
-		checkRerun:  {planted.ActsAfterBoot, lateBoot(`orch run --name cron --schedule "*/2 * * * *" cron:1 sleep 5`)},
-		checkDouble: {planted.ActsAfterBoot, lateBoot("orch node cordon m3\norch run --name a a:1")},
 	} {
 		t.Run(string(want), func(t *testing.T) {
 			t.Parallel()
 			wantCaught(t, want, setup{machines: 3, bug: tt.bug}, tt.script)
+		})
+	}
+}
+
+// The cluster has two machines, because one of three would be a minority, and repeat no work even with the bug.
+func TestChecksOfDoublesNoticeTheirBug(t *testing.T) {
+	t.Parallel()
+	for want, job := range map[check]string{
+		checkRerun:  `orch run --name cron --schedule "*/2 * * * *" cron:1 sleep 5`,
+		checkDouble: "orch node cordon m2\norch run --name a a:1",
+	} {
+		t.Run(string(want), func(t *testing.T) {
+			t.Parallel()
+			wantCaught(t, want, setup{machines: 2, bug: planted.ActsAfterBoot}, func(y *year) {
+				y.play(job + "\norch node resume m2\ncrash m2\nwait 150s")
+				y.bootLate(y.named("m2"))
+			})
 		})
 	}
 }
