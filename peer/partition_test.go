@@ -108,7 +108,15 @@ func TestClusterRemoveDuringPartition(t *testing.T) {
 		delete(c.Want, "web")
 		c.Want["api"] = 3
 		c.Settle(time.Minute, c.Nodes...)
+
+		// Both sides may have placed the new task of api. If it ends up beside another replica, it is spread again.
+		settled := c.Now()
+		c.Pass(3 * time.Minute)
 		c.NoStarts(10*time.Minute, "after the removal")
+		if got := startsOn(c, c.Nodes, settled, "web"); len(got) != 0 {
+			t.Errorf("got the starts %q of the removed job, want none", got)
+		}
+
 		c.Refused(api.JobNotFound)(right[2].Agent.Job(t.Context(), "web"))
 		// The name can be used again, on every node.
 		c.Submit(right[2], peertest.Service("web", 2))
