@@ -30,7 +30,8 @@ var _ = register(Script{
 		"ahead": func(_ *Sim, h *host, _ Step) { h.skew = ahead },
 		"waited": func(s *Sim, h *host, _ Step) {
 			for _, c := range h.engine.containers {
-				if c.Labels.Job == "web" && c.Labels.Epoch > 1 {
+				startedAfterSleep := h.clock().Sub(c.StartedAt) < 15*time.Second // a spare may have started before it
+				if c.Labels.Job == "web" && c.Labels.Epoch > 1 && startedAfterSleep {
 					s.violate("twice", "%s has started %s before it has caught up", h.name, c.Labels.Task())
 				}
 			}
