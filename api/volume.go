@@ -68,6 +68,9 @@ type VolumeCreation struct {
 	// of a DeletedVolume.
 	From string     `json:"from,omitempty"`
 	At   *time.Time `json:"at,omitempty"`
+	// Replace allows a restore to replace the data of an existing volume. Its tasks are restarted, and its former data is kept as a
+	// DeletedVolume.
+	Replace bool `json:"replace,omitempty"`
 }
 
 // Volume returns the volume that c creates as a mount of a job, with "/" for its target.

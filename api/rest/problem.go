@@ -40,6 +40,8 @@ var kinds = map[api.Code]struct {
 	api.VolumeInUse:     {http.StatusConflict, "the volume is in use"},
 	api.SecretNotFound:  {http.StatusNotFound, "no such secret"},
 	api.VolumeDiffers:   {http.StatusConflict, "the volume conflicts with an existing volume or its data"},
+	api.VolumeExists:    {http.StatusConflict, "the volume already exists"},
+	api.NoSpace:         {http.StatusInsufficientStorage, "not enough disk space"},
 	api.PortTaken:       {http.StatusConflict, "the port is taken"},
 	api.SecretInUse:     {http.StatusConflict, "the secret is in use"},
 	api.TokenExists:     {http.StatusConflict, "the token already exists"},
