@@ -72,6 +72,16 @@ const (
 	ReceiverNotFound Code = "receiver_not_found" // the notification receiver does not exist
 )
 
+// Codes of the refusals that [WriteOptions.Accept] overrides. Each is also the code of the warning that the write then returns.
+const (
+	OtherData      Code = "other_data"      // a task would start with outdated data
+	BarredData     Code = "data_barred"     // a task could not start, because no eligible node has its data
+	StepBlocked    Code = "step_blocked"    // a pre_start step would write to the data of its running service
+	ProjectChanged Code = "project_changed" // the write would replace a job of another project
+	OtherOrigin    Code = "other_origin"    // the job's project was deployed from another repository or directory
+	HiddenValue    Code = "hidden_value"    // a variable or volume option would get the placeholder for a hidden value
+)
+
 // FieldError describes an invalid field in a request body.
 type FieldError struct {
 	Pointer string `json:"pointer"` // the field, as a JSON pointer: "#/resources/cpus"

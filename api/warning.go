@@ -1,7 +1,7 @@
 package api
 
 // A Warning describes a risk to data or access in a request that has succeeded, or would succeed in the case of a dry run. Warnings
-// are computed for each response, and are never stored.
+// are computed for each response, and are never stored. Some risks refuse a write instead; see [WarningCode.IsRefusal].
 type Warning struct {
 	Code    WarningCode `json:"code"`
 	Subject string      `json:"subject,omitempty"` // the volume, directory, domain or job that is at risk

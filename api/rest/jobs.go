@@ -21,6 +21,8 @@ var (
 		about: "resume the schedule of a stopped job without starting a run now"}
 	forceParam = parameter{name: "force", schema: schema{Type: "boolean"},
 		about: "kill the tasks without a graceful shutdown"}
+	acceptParam = parameter{name: "accept", schema: schema{Type: "string"},
+		about: "the codes of the refusals to override, separated by commas, such as other_data; they become warnings"}
 	generationParam = parameter{name: "generation", schema: schema{Type: "string"},
 		about: "an earlier version of the job, by generation or ETag"}
 	timeoutParam = parameter{name: "timeout", schema: schema{Type: "string"},
@@ -41,10 +43,11 @@ var (
 	createJob = storeRoute(api.Service.Submit, route{
 		id: "createJob", method: "POST", path: pathJobs,
 		rights:  rights{read: no, deploy: stored},
-		query:   []parameter{dryRunParam},
+		query:   []parameter{dryRunParam, acceptParam},
 		example: jobExample,
 		fails: []api.Code{api.JobExists, api.VolumeDiffers, api.PortTaken, api.DomainTaken, api.GuardLost, api.SecretNotFound,
-			api.Stale, api.KeyReused, api.NewerRelease, api.NeedsIsolation},
+			api.Stale, api.KeyReused, api.NewerRelease, api.NeedsIsolation,
+			api.OtherData, api.BarredData, api.StepBlocked, api.OtherOrigin, api.HiddenValue},
 		about: `create a job: {"name":"web","image":"nginx","replicas":3}`,
 	})
 	getJob = jsonRoute((*Server).job, route{
@@ -63,10 +66,11 @@ var (
 	putJob = storeRoute(api.Service.Put, route{
 		id: "putJob", method: "PUT", path: pathJob,
 		rights:  rights{read: no, deploy: stored},
-		query:   []parameter{dryRunParam},
+		query:   []parameter{dryRunParam, acceptParam},
 		example: jobExample,
 		fails: []api.Code{api.VolumeDiffers, api.PortTaken, api.DomainTaken, api.GuardLost, api.SecretNotFound,
-			api.Stale, api.KeyReused, api.NewerRelease, api.NeedsIsolation},
+			api.Stale, api.KeyReused, api.NewerRelease, api.NeedsIsolation,
+			api.OtherData, api.BarredData, api.StepBlocked, api.ProjectChanged, api.OtherOrigin, api.HiddenValue},
 		about: "create a job or replace its specification; If-Match and If-None-Match make it conditional",
 	})
 	removeJob = nameWriteRoute(api.Service.Remove, route{
@@ -96,7 +100,7 @@ var (
 		id: "restartJob", method: "POST", path: "/v1/jobs/{name}/restart",
 		rights: rights{read: no, deploy: ownJobs},
 		query:  []parameter{stopTimeoutParam, noRunParam},
-		fails:  append(slices.Clone(jobWriteErrors), api.PortTaken, api.VolumeInUse),
+		fails:  append(slices.Clone(jobWriteErrors), api.PortTaken, api.VolumeInUse, api.StepBlocked),
 		about:  "start a stopped job, or replace the tasks of a running one",
 	})
 	listTasksOfJob = jsonRoute((*Server).tasksOfJob, route{

@@ -82,6 +82,13 @@ var kinds = map[api.Code]struct {
 	api.GuardLost:        {http.StatusConflict, "a path would lose its access rules"},
 	api.AddressNotFound:  {http.StatusNotFound, "no such floating address"},
 	api.ReceiverNotFound: {http.StatusNotFound, "no such receiver"},
+
+	api.OtherData:      {http.StatusConflict, "a task would start with outdated data"},
+	api.BarredData:     {http.StatusConflict, "no eligible node has the task's data"},
+	api.StepBlocked:    {http.StatusConflict, "the step would write to the data of its running service"},
+	api.ProjectChanged: {http.StatusConflict, "the job belongs to another project"},
+	api.OtherOrigin:    {http.StatusConflict, "the project was deployed from elsewhere"},
+	api.HiddenValue:    {http.StatusUnprocessableEntity, "a value is the placeholder for a hidden value"},
 }
 
 // Status returns the HTTP status of a code, and 500 for an unknown code.

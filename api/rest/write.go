@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -27,7 +29,7 @@ const headerUnresolved = "Orch-Unresolved"
 // dataWarningPrefix begins the Warning header that has [api.Written.DataWarning].
 const dataWarningPrefix = "299 orch "
 
-// writeOptions parses the headers of a write, such as its preconditions and idempotency key.
+// writeOptions parses the options of a write, such as its preconditions and idempotency key.
 func writeOptions(r *http.Request) (api.WriteOptions, error) {
 	o := api.WriteOptions{
 		IfMatch:     strings.Join(r.Header.Values("If-Match"), ","),
@@ -40,6 +42,7 @@ func writeOptions(r *http.Request) (api.WriteOptions, error) {
 		o.Format = api.FormatOne
 	}
 	o.KeepDigest = r.Header.Get(headerDigest) == "keep"
+	o.Accept = api.Risks(r.URL.Query().Get(acceptParam.name))
 	return o, o.Validate()
 }
 
@@ -137,7 +140,7 @@ func (c *Client) write(ctx context.Context, rt routeTo[api.Job], q request) (api
 	if q.opts.Key == "" {
 		q.opts.Key = rand.Text()
 	}
-	res, err := rt.send(ctx, c, q)
+	res, err := c.sendAccepting(ctx, rt, q)
 	if err != nil {
 		return api.Written{}, err
 	}
@@ -150,4 +153,22 @@ func (c *Client) write(ctx context.Context, rt routeTo[api.Job], q request) (api
 	wr.Warnings = getWarnings(res.Header, wr.Job.Warnings)
 	wr.Job.Warnings = nil
 	return wr, nil
+}
+
+// sendAccepting sends a write or its dry run, with the risks that it accepts if the route takes them.
+func (c *Client) sendAccepting(ctx context.Context, rt routeTo[api.Job], q request) (*http.Response, error) {
+	if q.opts.Accept == "" || !slices.Contains(rt.queryNames(), acceptParam.name) {
+		return rt.send(ctx, c, q)
+	}
+
+	accepting := q
+	accepting.query = parameters(acceptParam.name, string(q.opts.Accept))
+	maps.Copy(accepting.query, q.query)
+	res, err := rt.send(ctx, c, accepting)
+
+	// A node of 0.9.0 rejects the parameter, and accepts every risk without it.
+	if api.CodeOf(err) == api.BadQuery {
+		return rt.send(ctx, c, q)
+	}
+	return res, err
 }

@@ -86,14 +86,15 @@ func Code(err error) int {
 
 func refusalCode(code api.Code) int {
 	switch code {
-	case api.BadRequest, api.UnknownField, api.BadQuery, api.Invalid, api.NotSupported, api.TooLarge:
+	case api.BadRequest, api.UnknownField, api.BadQuery, api.Invalid, api.NotSupported, api.TooLarge, api.HiddenValue:
 		return Usage
 	case api.JobNotFound, api.TaskNotFound, api.NodeNotFound, api.VolumeNotFound, api.SecretNotFound,
 		api.TokenNotFound, api.ReceiverNotFound, api.AddressNotFound, api.DomainNotFound, api.ImageNotFound, api.AuctionExpired:
 		return NotFound
 	case api.JobExists, api.TokenExists, api.Stale, api.KeyReused, api.AmbiguousName, api.NodeAlive, api.OtherCluster, api.NotScalable,
 		api.NewerRelease, api.NotRunning, api.NotMovable, api.TableFull, api.SecretInUse, api.VolumeDiffers, api.PortTaken,
-		api.DomainTaken, api.GuardLost, api.RelayInUse, api.NeedsIsolation:
+		api.DomainTaken, api.GuardLost, api.RelayInUse, api.NeedsIsolation,
+		api.OtherData, api.BarredData, api.StepBlocked, api.ProjectChanged, api.OtherOrigin:
 		return Refused
 	case api.NotReady, api.ClockOff, api.TooMany, api.TooFewNodes:
 		return Unreachable
