@@ -31,6 +31,7 @@ const (
 	VolumeDiffers   Code = "volume_differs"   // one of the job's volumes already exists with a different driver or options
 	VolumeExists    Code = "volume_exists"    // the volume exists, and the request does not ask to replace its data
 	NoSpace         Code = "no_space"         // the node lacks disk space for a second version of the volume; nothing has changed
+	CopyOutdated    Code = "copy_outdated"    // the volume's data was replaced, but one of its copies still has the former data
 	PortTaken       Code = "port_taken"       // a port that the job needs on all nodes is in use by a running job or by orch itself
 	SecretNotFound  Code = "secret_not_found" // the secret does not exist
 	SecretInUse     Code = "secret_in_use"    // a job uses the secret, so it cannot be removed

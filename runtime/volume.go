@@ -96,6 +96,8 @@ type VolumeFiles struct {
 	Writers []string
 	// WriterIDs has the container ID of each of the Writers, by name.
 	WriterIDs map[string]string
+	// UserIDs is like WriterIDs, but also has the running containers that only read the volume.
+	UserIDs map[string]string
 }
 
 // BoundDir returns the host directory to which the volume's options bind it, or "" if the engine has chosen where its data are.

@@ -41,6 +41,7 @@ var kinds = map[api.Code]struct {
 	api.SecretNotFound:  {http.StatusNotFound, "no such secret"},
 	api.VolumeDiffers:   {http.StatusConflict, "the volume conflicts with an existing volume or its data"},
 	api.VolumeExists:    {http.StatusConflict, "the volume already exists"},
+	api.CopyOutdated:    {http.StatusConflict, "a copy still has the volume's former data"},
 	api.NoSpace:         {http.StatusInsufficientStorage, "not enough disk space"},
 	api.PortTaken:       {http.StatusConflict, "the port is taken"},
 	api.SecretInUse:     {http.StatusConflict, "the secret is in use"},

@@ -185,6 +185,10 @@ func (f *taskFlow) provision(job *api.Job, spec *runtime.Spec) error {
 		return err
 	}
 
+	if err := f.tasks.volumes.AwaitRelease(f.Flow, spec.Access.Volumes); err != nil {
+		return err
+	}
+
 	// Check the data before creating volumes: a new, empty volume must not stand in for data on another node.
 	if err := f.tasks.checkDataUsable(f.start, f.Now); err != nil {
 		return err

@@ -128,6 +128,16 @@ func (e *VolumeEngine) filesOfVolume(name string) (runtime.VolumeFiles, error) {
 	for _, writer := range files.Writers {
 		files.WriterIDs[writer] = writer // these containers are named by their IDs
 	}
+
+	files.UserIDs = maps.Clone(files.WriterIDs)
+	for _, user := range e.foreignWith(func(v api.Volume) bool { return v.Source == name }) {
+		files.UserIDs[user] = user
+	}
+	for _, user := range e.Users(name, false) {
+		if user.State == runtime.Running {
+			files.UserIDs[user.ID] = user.ID
+		}
+	}
 	return files, nil
 }
 

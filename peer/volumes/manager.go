@@ -45,9 +45,11 @@ type Manager struct {
 	log     logrus.FieldLogger // shorthand for state.Log
 	alerter Alerter
 
-	// canCopy is true if a driver gives access to the files of volumes, and tunnels to other nodes are available. Otherwise migrator,
-	// replicator and scrubber are nil.
+	// canCopy is true if a driver gives access to the files of volumes, and tunnels to other nodes are available. Otherwise the other
+	// fields of this block are nil.
 	canCopy    bool
+	engine     runtime.FilesDriver
+	locks      *paths.Locks          // held by whoever changes a volume's directories
 	migrator   *migrate.Migrator     // moves named volumes from and to other nodes
 	replicator *replicate.Replicator // sends and receives copies of named volumes
 	scrubber   *scrub.Scrubber       // verifies the copies on this node
@@ -61,6 +63,7 @@ type Manager struct {
 	searches  searchState
 
 	failedDeletions  failedDeletions
+	installing       sync.Map // has the names of the volumes that are getting new data
 	unsavedSnapshots sync.Map // the names of the volumes whose snapshots this node last failed to save, each with the time
 
 	mountsMu     sync.Mutex // held while Mounted is written to disk; taken before the core
@@ -115,6 +118,8 @@ func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
 func (m *Manager) setUpTransfers(driver runtime.FilesDriver, tunnels *tunnel.Tunnel) {
 	engine := paths.Recovering{FilesDriver: driver}
 	locks := &paths.Locks{}
+	m.engine = engine
+	m.locks = locks
 	saver := &aside.Saver{Engine: engine, Name: m.divergedName, Record: m.recordDiverged, Notify: m.announce}
 
 	m.replicator = replicate.Open(replicate.Config{
@@ -198,6 +203,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	work.Go(func() { m.inspector.run(ctx, m.state.View) })
 	if m.canCopy {
 		work.Go(func() { m.watchViews(ctx) })
+		work.Go(func() { m.finishImports(ctx) })
 		work.Go(func() { m.scrubber.Run(ctx) })
 	}
 	work.Wait()

@@ -50,11 +50,16 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 		} else if v.Driver != "local" || len(v.Options) > 0 || filepath.Base(v.Mountpoint) != "_data" {
 			return runtime.HiddenError("volume " + name + " was created with a custom driver or options")
 		}
-		writers, err := runningUsers(ctx, conn, name, out.BoundDir(), d.isOfOther)
+
+		users, err := runningUsers(ctx, conn, name, out.BoundDir())
+		out.UserIDs = map[string]string{}
 		out.WriterIDs = map[string]string{}
-		for _, c := range writers {
-			out.WriterIDs[shownName(c)] = c.ID
-			out.Writers = append(out.Writers, shownName(c))
+		for _, c := range users {
+			out.UserIDs[shownName(c)] = c.ID
+			if writes(c, name, out.BoundDir()) || d.isOfOther(c) {
+				out.WriterIDs[shownName(c)] = c.ID
+				out.Writers = append(out.Writers, shownName(c))
+			}
 		}
 		slices.Sort(out.Writers)
 		return err
@@ -62,16 +67,23 @@ func (d *Driver) VolumeFiles(ctx context.Context, name string) (out runtime.Volu
 	return out, err
 }
 
-// runningWriters lists the running containers that mount the named volume writable. If the volume is bound to the host directory dir,
-// writable bind mounts that overlap dir count too. Otherwise dir is "".
-func runningWriters(ctx context.Context, conn *engine.Conn, name, dir string) ([]container.Summary, error) {
-	return runningUsers(ctx, conn, name, dir, func(container.Summary) bool { return false })
+// writes reports whether a container mounts the named volume writable. If the volume is bound to the host directory dir, writable bind
+// mounts that overlap dir count too. Otherwise dir is "".
+func writes(c container.Summary, name, dir string) bool {
+	return slices.ContainsFunc(c.Mounts, func(m container.MountPoint) bool {
+		overlaps := dir != "" && m.Type == mount.TypeBind && overlap(m.Source, dir)
+		return m.RW && (m.Name == name || overlaps)
+	})
 }
 
-// runningUsers is like runningWriters, but adds the containers that only read the named volume if readerCounts says so.
-func runningUsers(
-	ctx context.Context, conn *engine.Conn, name, dir string, readerCounts func(container.Summary) bool,
-) (out []container.Summary, err error) {
+// runningWriters lists the running containers for which writes is true.
+func runningWriters(ctx context.Context, conn *engine.Conn, name, dir string) ([]container.Summary, error) {
+	users, err := runningUsers(ctx, conn, name, dir)
+	return slices.DeleteFunc(users, func(c container.Summary) bool { return !writes(c, name, dir) }), err
+}
+
+// runningUsers is like runningWriters, but adds the containers that only read the named volume.
+func runningUsers(ctx context.Context, conn *engine.Conn, name, dir string) (out []container.Summary, err error) {
 	using := filters.NewArgs(filters.Arg("volume", name))
 	if dir != "" { // containers can mount that directory itself, too
 		using = filters.NewArgs()
@@ -82,13 +94,8 @@ func runningUsers(
 	}
 
 	for _, c := range all {
-		counts := slices.ContainsFunc(c.Mounts, func(m container.MountPoint) bool {
-			if m.Name == name {
-				return m.RW || readerCounts(c)
-			}
-			return m.RW && dir != "" && m.Type == mount.TypeBind && overlap(m.Source, dir)
-		})
-		if !counts {
+		mounts := slices.ContainsFunc(c.Mounts, func(m container.MountPoint) bool { return m.Name == name })
+		if !mounts && !writes(c, name, dir) {
 			continue
 		}
 

@@ -16,6 +16,7 @@ type Kind string
 const (
 	KindAwaitsDisk    Kind = "awaits_disk"
 	KindAwaitsQuorum  Kind = "awaits_quorum"
+	KindAwaitsNewData Kind = "awaits_new_data"
 	KindPaused        Kind = "paused"
 	KindNotWanted     Kind = "not_wanted"
 	KindRestarted     Kind = "restarted"
@@ -100,6 +101,8 @@ func (r *Reason) Kind() Kind {
 	switch r.code {
 	case NoQuorum:
 		return KindAwaitsQuorum
+	case AwaitsNewData:
+		return KindAwaitsNewData
 	case Preempted:
 		return KindPreempted
 	case Paused:

@@ -82,6 +82,10 @@ func (s *State) startOrReportExit(key record.SlotKey, attempt *record.Assignment
 		// The task was held for lack of a volume lease, so the restart policy does not apply.
 		return []action.Action{startAfterQuorum(key, attempt, container)}
 	}
+	if attempt.State == api.Starting && attempt.ReasonKind == reason.KindAwaitsNewData {
+		// A user's request has stopped the task, so this start does not count as one of its restarts.
+		return []action.Action{action.Start{Key: key, Epoch: attempt.Epoch(), Restarts: attempt.Restarts, Why: "for new data in its volume"}}
+	}
 	if container == nil {
 		return s.reconcileNoContainer(key, attempt)
 	}

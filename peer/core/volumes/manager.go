@@ -82,6 +82,7 @@ type Manager struct {
 
 	deletions  map[record.VolumeKey]*deletion // removed volumes that the engine has to delete, or has deleted
 	migrations map[string]*migration          // by each of its [action.Migrate.Keys]: the migration that is wanted or in progress
+	holds      map[string]*hold               // by volume: its data is being replaced
 
 	unsentContainers map[record.PinKey]string // the slot's last container here, unless its anonymous volumes were handed over
 
@@ -118,6 +119,7 @@ func New(cfg Config, host Host) *Manager {
 		log:                   cfg.Log,
 		deletions:             map[record.VolumeKey]*deletion{},
 		migrations:            map[string]*migration{},
+		holds:                 map[string]*hold{},
 		unsentContainers:      map[record.PinKey]string{},
 		replications:          map[string]*replication{},
 		newerCopies:           map[record.VolumeKey]bool{},

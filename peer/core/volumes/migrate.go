@@ -59,7 +59,7 @@ func (m *Manager) dueMigrations(w *world.World) (actions []action.Action) {
 		}
 
 		state := m.ensureMigration(move, keys)
-		if state == nil || !state.isDue(w.Now) {
+		if state == nil || !state.isDue(w.Now) || m.isHeld(move.VolumeGroup) {
 			continue
 		}
 		if !isItsTurn(w, move) || move.To == "" && slices.ContainsFunc(move.Slots, w.AwaitsRoom) {

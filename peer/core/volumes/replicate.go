@@ -94,14 +94,14 @@ func (m *Manager) dueReplications(w *world.World) (actions []action.Action) {
 	return actions
 }
 
-// canStartReplication reports whether this node holds the group's leases, and is neither migrating nor replicating it.
+// canStartReplication reports whether this node holds the group's leases, and no other operation works on the group.
 func (m *Manager) canStartReplication(w *world.World, group record.VolumeGroup) bool {
 	for _, name := range group.Volumes {
 		if m.isMigrating(name, w.Now) {
 			return false
 		}
 	}
-	return m.holdsLeases(w, group.Volumes) && len(m.runningReplications(group.Volumes)) == 0
+	return !m.isHeld(group) && m.holdsLeases(w, group.Volumes) && len(m.runningReplications(group.Volumes)) == 0
 }
 
 // expediteIfDiverged brings the group's next update forward if a former primary is waiting for one. That node sets its

@@ -63,6 +63,10 @@ func nextToEvict(entries []Entry, room disk.Room) int {
 // hasGrace reports whether an entry is small and recent enough to stay in any case. A command predicts the outcome for each of its
 // volumes alone, so its small deletions must not displace each other.
 func hasGrace(entry Entry, room disk.Room) bool {
+	// Data that an import or a restore has replaced stays whatever its size, since its disk was found to have room for both versions.
+	if entry.Staged != "" && room.Free >= stagingFloor(room)/2 {
+		return entry.Age < time.Hour
+	}
 	return entry.Age < time.Hour && entry.Size <= smallAllowance(room) && !isNearlyFull(room)
 }
 
@@ -96,7 +100,7 @@ func (r Reserve) includes(dir string) bool { return onSameDisk(dir, r.dir) }
 
 // entries returns the entries of the reserve with their sizes, oldest first.
 func (r Reserve) entries(ctx context.Context) (entries []Entry) {
-	for _, entry := range r.bin.all() {
+	for _, entry := range r.bin.List() {
 		if r.includes(entry.Dir) {
 			entry.Size = r.bin.measure(ctx, entry)
 			entries = append(entries, entry)

@@ -119,7 +119,7 @@ func (b *Bin) saveAges() {
 // sweep erases the entries that are due, and measures new ones.
 func (b *Bin) sweep(ctx context.Context) {
 	for _, entry := range b.all() {
-		isDue := entry.Remaining() <= 0
+		isDue := entry.Remaining() <= 0 || entry.isEmpty() // a crash can leave staged data
 		if !mayExist(entry.Dir) {
 			isDue = mayExist(entry.Dir+erasingSuffix) || entry.Age > missingRetention
 		}

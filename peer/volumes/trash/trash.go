@@ -13,6 +13,7 @@
 //   - trash.go: entries and their records
 //   - expire.go: whether data can be kept, and when entries expire
 //   - evict.go: which entries a low disk loses early
+//   - stage.go: entries in which new data for a volume is prepared
 //   - locate.go: entries that have moved with the engine's directory
 //   - files.go: durable changes to directories
 package trash
@@ -86,6 +87,9 @@ type Entry struct {
 	// RestoringAs and Incarnation identify the volume that an unfinished restore has created.
 	RestoringAs string `json:"restoring_as,omitempty"`
 	Incarnation int64  `json:"incarnation,omitempty"`
+
+	// Staged is the [paths.Parent.Identity] of the directory that [Bin.Stage] has created, or "" if the entry comes from a deletion.
+	Staged string `json:"staged,omitempty"`
 }
 
 // Path returns where a part of the entry is stored.
@@ -94,7 +98,11 @@ func (e Entry) Path(part string) string { return filepath.Join(e.Dir, part) }
 // Has reports whether the entry has a part. If that is unknown, it returns true.
 func (e Entry) Has(part string) bool { return mayExist(e.Path(part)) }
 
-func (e Entry) isEmpty() bool { return !e.Has(Data) && !e.Has(Replica) && e.RestoringAs == "" }
+// isEmpty reports whether the entry has nothing that a user could restore.
+func (e Entry) isEmpty() bool {
+	hasData := !e.isStaging() && e.Has(Data)
+	return !hasData && !e.Has(Replica) && e.RestoringAs == ""
+}
 
 func mayExist(path string) bool {
 	_, err := os.Lstat(path)

@@ -87,6 +87,7 @@ func (t Timeline) before(at time.Time) Timeline {
 type storedTimeline struct {
 	Identity string // the paths.Parent.Identity of the data directory that the spans belong to
 	Spans    Timeline
+	Heir     string // the identity of a directory that takes over the spans when it replaces that one; may be ""
 }
 
 // LoadTimeline returns the periods in which snapshots of a volume's data were sent to replicas. The result is empty if the
@@ -105,7 +106,7 @@ func LoadTimeline(parent *paths.Parent) (Timeline, error) {
 	if !found {
 		return loadLegacyTimeline(parent), nil
 	}
-	if stored.Identity != identity {
+	if stored.Identity != identity && stored.Heir != identity {
 		return nil, nil // the data directory has been replaced
 	}
 	return stored.Spans, nil
@@ -127,12 +128,24 @@ func loadLegacyTimeline(parent *paths.Parent) Timeline {
 }
 
 // SaveTimeline stores the timeline of a volume durably, and removes the file that release 585abb0 kept in its place.
-func SaveTimeline(p *paths.Parent, t Timeline) error {
+func SaveTimeline(p *paths.Parent, t Timeline) error { return saveTimeline(p, t, "") }
+
+// PassOnTimeline prepares a volume for data that a user has chosen to replace its own. The timeline then holds for both directories, so
+// the copies follow whichever a crash leaves in place. The heir is the identity of the new directory.
+func PassOnTimeline(p *paths.Parent, heir string) error {
+	timeline, err := LoadTimeline(p)
+	if err != nil || len(timeline) == 0 {
+		return err
+	}
+	return saveTimeline(p, timeline, heir)
+}
+
+func saveTimeline(p *paths.Parent, t Timeline, heir string) error {
 	identity, err := p.Identity()
 	if err != nil {
 		return err
 	}
-	if err := p.SaveMeta(paths.TimelineFile, storedTimeline{Identity: identity, Spans: t}); err != nil {
+	if err := p.SaveMeta(paths.TimelineFile, storedTimeline{Identity: identity, Spans: t, Heir: heir}); err != nil {
 		return err
 	}
 	return p.RemoveMeta(paths.LegacySentFile)

@@ -1,0 +1,300 @@
+package volumes
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
+	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+// This file keeps tasks, migrations and replication away from a volume while an import or a restore replaces its data. The node runs
+// [Manager.Hold], swaps the directories, and runs [Manager.Release]. A hold exists only in memory, so a crash ends it.
+
+const (
+	copyRetryPause = time.Second // between two tries to send new data to the copies
+	copyRetryTime  = time.Minute // how long a copy that fails at once is tried
+)
+
+// A hold is the state of one volume whose data is being replaced.
+type hold struct {
+	slots    []record.SlotKey // the locked slots
+	mayStart bool             // the tasks may start again, and only the copies remain to be updated
+}
+
+// isHeld reports whether the data of one of the group's volumes or tasks is being replaced.
+func (m *Manager) isHeld(group record.VolumeGroup) bool {
+	for name, held := range m.holds {
+		if overlaps(group, name, held.slots) {
+			return true
+		}
+	}
+	return false
+}
+
+// overlaps reports whether a group has the named volume, or one of the slots.
+func overlaps(group record.VolumeGroup, name string, slots []record.SlotKey) bool {
+	hasSlot := slices.ContainsFunc(slots, func(key record.SlotKey) bool { return slices.Contains(group.Slots, key) })
+	return hasSlot || slices.Contains(group.Volumes, name)
+}
+
+// AwaitRelease delays the start of a task, as a step of the given flow, while the data in one of its mounts is being replaced.
+func (m *Manager) AwaitRelease(f *flow.Flow, mounts []api.Volume) error {
+	isHeld := func(mount api.Volume) bool {
+		held := m.holds[mount.Source]
+		return mount.Named() && held != nil && !held.mayStart
+	}
+
+	for slices.ContainsFunc(mounts, isHeld) {
+		if err := f.Do(effect.Pause{For: pollPause}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckHold returns an error if this node cannot replace the data of a local volume now. The users are the running containers that mount
+// it, with their IDs by name.
+func (m *Manager) CheckHold(name string, users map[string]string, now time.Time) error {
+	if m.OwnRecord(name).Exists() && !m.holdsLeases(m.host.World(now), []string{name}) {
+		return api.Errorf(api.TooFewNodes, "%s", reason.New(reason.SwapLacksLease, m.name, name)).WithHint("to check, run: orch status")
+	}
+
+	for _, user := range slices.Sorted(maps.Keys(users)) {
+		isTask := slices.ContainsFunc(m.host.Listing().Containers, func(c action.Container) bool { return c.ID == users[user] })
+		if !isTask {
+			return api.Errorf(api.VolumeInUse, "%s", reason.New(reason.UserBlocksSwap, user, name, m.name)).
+				WithHint("to stop it, run on that node: docker stop %s", user)
+		}
+	}
+
+	slots := m.slotsUsing(name, users)
+	for _, move := range m.migrations {
+		if move.flow != nil && overlaps(move.VolumeGroup, name, slots) {
+			return api.Errorf(api.VolumeInUse, "%s", reason.New(reason.MoveBlocksSwap, name)).WithHint("try again when the move has finished")
+		}
+	}
+	return nil
+}
+
+// slotsUsing lists the slots of this node that mount a volume, or whose containers are among its users.
+func (m *Manager) slotsUsing(name string, users map[string]string) (slots []record.SlotKey) {
+	isVolume := func(mount api.Volume) bool { return mount.Source == name }
+	for _, jobName := range m.index.JobsMounting(name) {
+		job := m.index.Job(jobName)
+		for _, slot := range slices.Sorted(m.index.PossibleSlots(job)) {
+			task := m.index.Slot(job.Slot(slot))
+			if task != nil && task.Owner() == m.self && slices.ContainsFunc(job.Spec.NamedVolumes(slot), isVolume) {
+				slots = append(slots, task.Key)
+			}
+		}
+	}
+
+	// A container can also reach the data as an earlier version of its job, by a bind mount, or as its anonymous volume.
+	ids := slices.Collect(maps.Values(users))
+	for _, container := range m.host.Listing().Containers {
+		if slices.Contains(ids, container.ID) && !slices.Contains(slots, container.Key()) {
+			slots = append(slots, container.Key())
+		}
+	}
+	return slots
+}
+
+// Hold returns a flow that stops the tasks which use a local volume, and passes its result to done. See [Manager.CheckHold] for users.
+// Whatever the result, the caller must run [Manager.Release] afterwards. A volume can have only one hold.
+func (m *Manager) Hold(name string, users map[string]string, done func(error)) *flow.Flow {
+	return m.flow(func(f *volumeFlow) { done(f.hold(name, users)) })
+}
+
+func (f *volumeFlow) hold(name string, users map[string]string) error {
+	m := f.m
+	if err := f.Do(effect.List{}); err != nil {
+		return err
+	}
+	slots, err := f.lockUsers(name, users)
+	if err != nil {
+		return err
+	}
+
+	m.holds[name] = &hold{slots: slots}
+	if err := m.CheckHold(name, users, f.Now); err != nil {
+		return err
+	}
+
+	// An update of the copies would save the timeline of the old directory.
+	for m.cancelReplication([]string{name}) {
+		if err := f.Do(effect.Pause{For: pollPause}); err != nil {
+			return err
+		}
+	}
+
+	if err := f.announceStop(name, slots); err != nil {
+		return err
+	}
+	if err := f.stopAll(slots); err != nil {
+		return err
+	}
+	return m.CheckHold(name, nil, f.Now) // the lease may have ended during a slow stop
+}
+
+// lockUsers locks the slots that use a volume, including those that arrive while it waits for the others.
+func (f *volumeFlow) lockUsers(name string, users map[string]string) ([]record.SlotKey, error) {
+	for {
+		slots := f.m.slotsUsing(name, users)
+		if err := f.lockSlots(slots); err != nil {
+			return nil, err
+		}
+
+		// Volumes that share their snapshots take turns, since the copies of all are updated together.
+		group := policy.Replicas(f.m.host.World(f.Now)).CopyGroupOf(name)
+		if slices.Equal(slots, f.m.slotsUsing(name, users)) && !f.m.isHeld(group) {
+			return slots, nil
+		}
+
+		f.unlockSlots(slots)
+		if err := f.Do(effect.Pause{For: time.Second}); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// announceStop durably records why the running tasks of the slots are about to stop. Even after a crash, their exits then count neither
+// as failures nor as finished work, and services start again whatever their restart policy.
+func (f *volumeFlow) announceStop(name string, slots []record.SlotKey) error {
+	m := f.m
+	for _, key := range slots {
+		task := m.index.Slot(key)
+		job := m.index.Job(key.Job)
+		if job == nil || task == nil || task.Owner() != m.self || task.State != api.Running {
+			continue
+		}
+		hasExited := func(c action.Container) bool { return c.ID == task.ContainerID && c.State == runtime.Exited }
+		if slices.ContainsFunc(m.host.Listing().Containers, hasExited) {
+			continue
+		}
+
+		report := action.Report{Key: key, Epoch: task.Epoch(), State: api.Starting}
+		if job.Lifecycle().Batch {
+			report.State = api.Stopping // a batch task never continues in place
+		}
+		m.host.Report(report.Because(reason.New(reason.AwaitsNewData, name)), f.Now)
+		if err := f.Do(effect.Sync{Key: key.TableKey()}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Release returns a flow that ends [Manager.Hold], so that the tasks start again. If the data was replaced, the flow also sends it to the
+// copies, and passes an error to done unless all of them have it.
+func (m *Manager) Release(name string, replaced bool, done func(error)) *flow.Flow {
+	return m.flow(func(f *volumeFlow) { done(f.release(name, replaced)) })
+}
+
+func (f *volumeFlow) release(name string, replaced bool) error {
+	held := f.m.holds[name]
+	if held == nil {
+		return nil
+	}
+	defer delete(f.m.holds, name)
+
+	if replaced {
+		f.m.recordNewData(name, f.Now)
+	}
+	held.mayStart = true
+	f.unlockSlots(held.slots)
+
+	if !replaced {
+		return nil
+	}
+	return f.sendNewData(name)
+}
+
+// recordNewData notes that a local volume has complete data, which ends any wait for a restore from a backup.
+func (m *Manager) recordNewData(name string, now time.Time) {
+	old := m.OwnRecord(name)
+	if !old.Exists() {
+		return
+	}
+
+	next := *old
+	next.Filling = record.Filling{}
+	next.MarkUsed()
+	next.MarkPresent()
+	if !reflect.DeepEqual(&next, old) {
+		next.Stamp = m.writer.NextStamp(old.Stamp)
+		m.host.Put(next.Record, now)
+	}
+}
+
+// sendNewData updates the copies of a volume. It fails unless all of them have the new data, since a failover could choose any.
+func (f *volumeFlow) sendNewData(name string) error {
+	m := f.m
+	w := m.host.World(f.Now)
+	group := policy.Replicas(w).CopyGroupOf(name)
+	if len(w.ReplicaEngines(name)) == 0 || len(group.Volumes) == 0 {
+		return nil
+	}
+
+	state := m.ensureReplication(group, f.Now)
+	state.VolumeGroup = group
+	state.settings = settingsOf(w, group)
+	before := maps.Clone(state.snapshotTimes)
+
+	// A round returns once the first copy has the data. The longer that takes, the longer the others may need.
+	var longestRound time.Duration
+	for paused := time.Duration(0); ; paused += copyRetryPause {
+		began := f.Now
+		_ = f.updateReplicas(state) // the state has the outcome for each copy
+		longestRound = max(longestRound, f.Now.Sub(began))
+
+		w = m.host.World(f.Now)
+		if !m.isLocal(w.PrimaryOf(name)) {
+			return api.Errorf(api.CopyOutdated, "%s", reason.New(reason.FailedOverInSwap, name)).WithHint("try again")
+		}
+		outdated := nodesNotUpdated(w, name, before, state.snapshotTimes)
+		if len(outdated) == 0 {
+			return nil
+		}
+
+		mayRetry := slices.ContainsFunc(outdated, (*world.Node).Up) && paused < copyRetryTime+2*longestRound
+		if !mayRetry || f.Do(effect.Pause{For: copyRetryPause}) != nil {
+			node := outdated[0]
+			why := reason.New(reason.CopyHasOldData, name, w.NameOf(node.ID), m.causeOfStaleness(w, state, node, node.Engine()))
+			return api.Errorf(api.CopyOutdated, "%s", why).WithHint(reason.TryAwaitingCopy, name)
+		}
+	}
+}
+
+// nodesNotUpdated lists the members whose copy of a volume has received no snapshot since before. The snapshot times are by engine.
+func nodesNotUpdated(w *world.World, name string, before, now map[string]time.Time) (nodes []*world.Node) {
+	for _, engine := range w.ReplicaEngines(name) {
+		node := w.NodeOfEngine(engine)
+		if node != nil && node.IsMember() && !now[engine].After(before[engine]) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+// NodeOfSiblings returns a live node with another volume of the tasks that mount the named one, or "".
+func (m *Manager) NodeOfSiblings(name string, now time.Time) api.NodeID {
+	w := m.host.World(now)
+	for _, key := range m.slotsTiedTo(name) {
+		for _, sibling := range m.index.Job(key.Job).Spec.BindingVolumes(key.Slot) {
+			if primary := w.PrimaryOf(sibling); primary != nil && w.IsReachable(primary) {
+				return w.NodeOfVolume(primary)
+			}
+		}
+	}
+	return ""
+}
