@@ -102,53 +102,91 @@ func newVolumeRestoreCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore VOLUME --as NAME",
 		Args:  cli.OneName,
-		Short: "Restore a snapshot or a deleted volume into a new volume",
-		Long: `Create a new volume from a snapshot of a volume with copies (orch run --copies). The original
-volume and its copies are not changed. Tasks that mount the new volume run on the node that has
-the snapshot, until you move them with orch move.
+		Short: "Restore a snapshot or a deleted volume",
+		Long: `Restore a snapshot of a volume with copies (orch run --copies). To bring back deleted data, give
+its name from orch volume ls --deleted.
 
-To bring back deleted data, give its name from orch volume ls --deleted. An existing volume is
-never overwritten.`,
-		Example: `  orch volume restore pgdata --at 03:00 --as pgdata-old
-  orch run --name pg-old -v pgdata-old:/var/lib/postgresql/data postgres:17
+With a new NAME, the volume is created on the node that has the data, and the original is not
+changed. Tasks that mount the new volume run on that node, until you move them with orch move.
+
+With the volume's own name, its data is replaced, after a confirmation or with --yes. orch first
+fetches the whole snapshot, so the disk needs space for both versions. Then it stops the volume's
+tasks, replaces the data, starts them again, and updates the copies. The former data is listed by
+orch volume ls --deleted.`,
+		Example: `  orch volume restore pgdata --at 03:00 --as pgdata
+  orch volume restore pgdata --at 03:00 --as pgdata-old
   orch volume restore pgdata@3f9a2c1b --as pgdata`,
 	}
-	cmd.Flags().StringVar(&v.Name, "as", "", "`NAME` of the new volume")
+	cmd.Flags().StringVar(&v.Name, "as", "", "`NAME` of a new volume, or the volume's own name to replace its data")
 	cmd.Flags().StringVar(&at, "at", "", "`TIME` to restore: 03:00, 2026-01-02T15:04, or 10m (ago) (default the newest snapshot)")
 	cmd.Flags().StringVar(&v.Node, "node", "", "`NODE` whose copy to use (default the node with the newest matching snapshot)")
+	cmd.Flags().BoolVarP(&v.Replace, "yes", "y", false, "replace the volume's data without asking")
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {
 		v.From = names[0]
 		if v.Name == "" {
 			volume, _, _ := strings.Cut(v.From, "@")
-			return exit.Usagef("--as is required to name the new volume, for example --as %s-old", volume)
+			return exit.Usagef("--as is required: use --as %s to replace the volume's data, or a new name such as --as %[1]s-old", volume)
 		}
-		if at != "" {
-			when, err := console.ParseTime("--at", at, env.Now())
-			if err != nil {
-				return err
-			}
-			if when.Nanosecond() == 0 {
-				when = when.Add(time.Second - 1) // orch volume history prints whole seconds
-			}
+
+		when, err := parseSnapshotTime(env, at)
+		if err != nil {
+			return err
+		}
+		if !when.IsZero() {
 			v.At = &when
 		}
-		return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
-			made, err := c.CreateVolume(ctx, v)
-			if err != nil {
-				return fmt.Errorf("cannot restore %.80q: %w", v.From, err)
-			}
-			if m := made[0]; m.Shows != nil {
-				env.Report().Notef("Created volume %s from the snapshot taken at %s, on node %s",
-					v.Name, m.Shows.In(env.Now().Location()).Format(time.RFC3339), m.NodeName)
-			} else if api.IsDeletedVolumeName(v.From) {
-				env.Report().Notef("Restored %s as volume %s on node %s", v.From, v.Name, m.NodeName)
-			}
-			if m := made[0]; m.Reason != "" && api.IsDeletedVolumeName(v.From) {
-				env.Report().Warnf("volume %s: %s", v.Name, m.Reason)
-			}
-			_, err = fmt.Fprintln(env.Stdout, v.Name)
-			return err
-		})
+		return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error { return restoreVolume(ctx, env, c, v) })
 	}
 	return cmd
+}
+
+// parseSnapshotTime parses the value of --at. It returns the zero time for "".
+func parseSnapshotTime(env *console.Env, at string) (time.Time, error) {
+	if at == "" {
+		return time.Time{}, nil
+	}
+
+	when, err := console.ParseTime("--at", at, env.Now())
+	if err == nil && when.Nanosecond() == 0 {
+		when = when.Add(time.Second - 1) // orch volume history prints whole seconds
+	}
+	return when, err
+}
+
+func restoreVolume(ctx context.Context, env *console.Env, c console.Client, v api.VolumeCreation) error {
+	entries, err := c.CreateVolume(ctx, v)
+	if api.CodeOf(err) == api.VolumeExists && env.IsTerminal(env.Stdin) {
+		if err := confirmReplace(ctx, env, c, v.Name); err != nil {
+			return err
+		}
+		v.Replace = true
+		entries, err = c.CreateVolume(ctx, v)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot restore %.80q: %w", v.From, err)
+	}
+
+	restored := entries[0]
+	if restored.Shows != nil {
+		env.Report().Notef("Restored the snapshot taken at %s as volume %s on node %s",
+			restored.Shows.In(env.Now().Location()).Format(time.RFC3339), v.Name, restored.NodeName)
+	} else {
+		env.Report().Notef("Restored %s as volume %s on node %s", v.From, v.Name, restored.NodeName)
+	}
+	if restored.Reason != "" && api.IsDeletedVolumeName(v.From) {
+		env.Report().Warnf("volume %s: %s", v.Name, restored.Reason)
+	}
+
+	_, err = fmt.Fprintln(env.Stdout, v.Name)
+	return err
+}
+
+// confirmReplace returns nil if the user agrees to replace the data of a volume.
+func confirmReplace(ctx context.Context, env *console.Env, c console.Client, name string) error {
+	entries, _ := c.Volume(ctx, name) // a volume that no task has used yet is not listed
+	if len(entries) > 0 && len(entries[0].Jobs) > 0 {
+		env.Report().Notef("The running tasks of these jobs will be restarted: %s", strings.Join(entries[0].Jobs, ", "))
+	}
+	env.Report().Notef("The present data will be listed by: orch volume ls --deleted")
+	return console.Confirm(ctx, env, "Replace the data of volume "+name+"?")
 }
