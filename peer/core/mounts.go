@@ -70,13 +70,13 @@ func (m *Mounts) dataDirs(key record.SlotKey) []string {
 }
 
 // noteMounted records the mount point of each of the slot's data directories.
-func (m *Mounts) noteMounted(key record.SlotKey, found *effect.FindMounts, now time.Time) {
+func (m *Mounts) noteMounted(key record.SlotKey, found *effect.FindMounts, _ time.Time) {
 	m.recorded[key] = true
 
 	pinRecordKey := key.PinKey().TableKey()
 	previous := m.byPin[pinRecordKey]
 	current := Mounted{MountPoints: m.mountPointsToRecord(key, found.At, previous)}
-	current.DiskUses = m.disksToRecord(key, found.States, previous.DiskUses, now)
+	current.DiskUses = m.disksToRecord(key, found.States, previous.DiskUses)
 	if len(current.MountPoints) == 0 {
 		current = Mounted{}
 	} else if pin := m.index.Pins[key.PinKey()]; pin != nil {
@@ -107,17 +107,13 @@ func (m *Mounts) isUnmounted(key record.SlotKey, dir string) bool {
 	pinRecordKey := key.PinKey().TableKey()
 	previous := m.byPin[pinRecordKey]
 	mountPoint := previous.MountPoints[dir]
-	if mountPoint == "" {
-		return false
-	}
+	return mountPoint != "" && !m.wasMovedSince(key, previous) && m.lacksDisk(dir, mountPoint)
+}
 
-	// A user who has since moved the slot to this node accepts whatever data is there.
+// wasMovedSince reports whether a user has moved the slot to this node since its disks were recorded, which accepts whatever is there.
+func (m *Mounts) wasMovedSince(key record.SlotKey, recorded Mounted) bool {
 	pin := m.index.Pins[key.PinKey()]
-	movedByUser := pin != nil && pin.Stamp.Major > previous.PinMajor
-	if movedByUser {
-		return false
-	}
-	return m.lacksDisk(dir, mountPoint)
+	return pin != nil && pin.Stamp.Major > recorded.PinMajor
 }
 
 // isDiskOverridden reports whether a user has told the slot's current attempt to start without its disk.

@@ -1,14 +1,12 @@
 package core
 
-// This file notices a service that starts on a blank disk at the mount point of its own. The service does not wait, since the
-// disk may have been replaced on purpose. Batch jobs are exempt, because backups rotate their disks.
+// This file notices a service that would start on a blank disk at the mount point of its own. Batch jobs are exempt, because
+// backups rotate their disks.
 
 import (
-	"maps"
-	"slices"
-	"time"
+	"cmp"
 
-	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/runtime"
@@ -16,7 +14,7 @@ import (
 
 // disksToRecord returns the value of [Mounted.DiskUses] for a task whose directories are in the given states.
 func (m *Mounts) disksToRecord(
-	key record.SlotKey, states map[string]runtime.DirState, previous map[string]policy.DiskUse, now time.Time,
+	key record.SlotKey, states map[string]runtime.DirState, previous map[string]policy.DiskUse,
 ) map[string]policy.DiskUse {
 	if record.LifecycleOf(m.specOf(key)).Batch {
 		return nil
@@ -24,8 +22,8 @@ func (m *Mounts) disksToRecord(
 
 	disks := map[string]policy.DiskUse{}
 	for _, dir := range m.dataDirs(key) {
-		if use := previous[dir].After(states[dir], now); use.ID != "" {
-			disks[dir] = use
+		if id := cmp.Or(states[dir].Disk, previous[dir].ID); id != "" {
+			disks[dir] = policy.DiskUse{ID: id}
 		}
 	}
 	if len(disks) == 0 {
@@ -34,19 +32,17 @@ func (m *Mounts) disksToRecord(
 	return disks
 }
 
-// ReplacedDisks takes the result of [Mounts.Mounted], and returns a condition for each directory that a task has found
-// empty on another disk.
-func ReplacedDisks(noted map[string]Mounted) (conditions []alerts.Condition) {
-	for _, entry := range slices.Sorted(maps.Keys(noted)) {
-		for _, dir := range slices.Sorted(maps.Keys(noted[entry].DiskUses)) {
-			use := noted[entry].DiskUses[dir]
-			if use.Replaced == "" {
-				continue
-			}
-			if key, err := record.ParsePinKey(entry); err == nil {
-				conditions = append(conditions, alerts.Condition{Fact: alerts.ReplacedDisk{Slot: key, Dir: dir, At: use.ReplacedAt}})
-			}
+// describeBlankDisk names a directory of the task that is empty and on another disk than at its last start, or returns nil.
+func (m *Mounts) describeBlankDisk(key record.SlotKey, states map[string]runtime.DirState) *reason.Reason {
+	previous := m.byPin[key.PinKey().TableKey()]
+	if m.wasMovedSince(key, previous) {
+		return nil
+	}
+
+	for _, dir := range m.dataDirs(key) {
+		if previous.DiskUses[dir].IsReplacedBy(states[dir]) {
+			return reason.New(reason.DiskReplaced, dir, m.cfg.Name)
 		}
 	}
-	return conditions
+	return nil
 }

@@ -1,10 +1,10 @@
 package core
 
 // Every start of a task begins with the check in this file, whichever command, schedule or crash
-// has caused it. A task waits only on evidence: its disk is not mounted, another node has the data
-// that it may need, or another task runs the same database. The task keeps its slot meanwhile, so
-// that no other node starts it without the data. A user ends the wait by moving the task to its
-// own node, see [record.Pin.Override].
+// has caused it. A task waits only on evidence: its disk is not mounted or is blank, another node
+// has the data that it may need, or another task runs the same database. The task keeps its slot
+// meanwhile, so that no other node starts it without the data. A user ends the wait by moving the
+// task to its own node, see [record.Pin.Override].
 
 import (
 	"errors"
@@ -50,7 +50,8 @@ func (f *taskFlow) checkStart() error {
 	if attempt.AwaitsWriter() && f.Do(effect.Pause{For: writerWaitPause}) != nil {
 		return errMustWait
 	}
-	if err := f.checkDisks(&job.Spec); err != nil {
+	blankDisk, err := f.checkDisks(&job.Spec)
+	if err != nil {
 		return err
 	}
 	if !t.cfg.FindsWriters || f.start.Earlier {
@@ -60,7 +61,7 @@ func (f *taskFlow) checkStart() error {
 	if err := t.checkDataUsable(f.start, f.Now); err != nil {
 		return err
 	}
-	if err := f.checkDoubts(job, attempt); err != nil {
+	if err := f.checkDoubts(job, attempt, doubt{why: blankDisk}); err != nil {
 		return err
 	}
 
@@ -71,16 +72,18 @@ func (f *taskFlow) checkStart() error {
 	return nil
 }
 
-// checkDisks returns errMustWait if the task mounts a path on a missing disk. The next tick reports that.
-func (f *taskFlow) checkDisks(spec *api.Job) error {
+// checkDisks returns errMustWait if the task mounts a path on a missing disk. The next tick reports that. The reason
+// names a disk that is blank.
+func (f *taskFlow) checkDisks(spec *api.Job) (*reason.Reason, error) {
 	mounts, key := f.tasks.mounts, f.start.Key
 	if len(mounts.byPin) == 0 {
-		return nil
+		return nil, nil
 	}
 
 	dirs := policy.HostDirs(spec, key.Slot)
-	if _, err := mounts.findDisks(f.Flow, spec.Driver, dirs); err != nil {
-		return errMustWait
+	found, err := mounts.findDisks(f.Flow, spec.Driver, dirs)
+	if err != nil {
+		return nil, errMustWait
 	}
 
 	if mounts.isDiskOverridden(key) {
@@ -90,17 +93,17 @@ func (f *taskFlow) checkDisks(spec *api.Job) error {
 		mounts.set(key.PinKey().TableKey(), Mounted{})
 		mounts.save(f.Flow)
 		f.takeOverride(record.OverrideDisk)
-		return nil
+		return nil, nil
 	}
 
 	if f.start.Earlier && mounts.missingBelow(dirs...) != "" {
 		_ = f.Do(effect.Pause{For: writerWaitPause}) // no tick holds an old instance back
-		return errMustWait
+		return nil, errMustWait
 	}
 	if !f.start.Earlier && mounts.awaitedDisk(key) != "" {
-		return errMustWait
+		return nil, errMustWait
 	}
-	return nil
+	return mounts.describeBlankDisk(key, found.States), nil
 }
 
 // takeOverride reports whether a user has ended this kind of wait. It clears the override, which
@@ -121,15 +124,17 @@ func (f *taskFlow) takeOverride(kind record.Override) bool {
 
 // checkDoubts returns errMustWait if there is evidence that the task would start on the wrong data, or
 // as a second instance. The reason lists all evidence, because one override accepts all of it.
-func (f *taskFlow) checkDoubts(job *record.Job, attempt *record.Assignment) error {
+func (f *taskFlow) checkDoubts(job *record.Job, attempt *record.Assignment, found doubt) error {
 	t, start := f.tasks, f.start
 	isFirstStart := attempt.StartedAt.IsZero() && !t.mounts.hasPassed(attempt)
 
-	var found doubt
 	reverted := f.findReverted(&job.Spec)
 	for _, name := range reverted {
 		found.add(policy.ExplainReverted(t.view(f.Now), job, start.Key, name))
 	}
+
+	outdated, why := t.volumes.CompareWithCopies(f.Flow, &job.Spec, start.Key)
+	found.add(why)
 
 	passed := pass{epoch: start.Epoch}
 	if isFirstStart {
@@ -159,6 +164,7 @@ func (f *taskFlow) checkDoubts(job *record.Job, attempt *record.Assignment) erro
 		t.mounts.notePass(start.Key, passed)
 	}
 	t.volumes.ForgetArrivals(reverted, f.Now)
+	t.volumes.OutrankCopies(outdated, f.Now)
 	f.reportDoubt(doubt{})
 	return nil
 }

@@ -66,6 +66,8 @@ func (w *worker) executeCopy(ctx context.Context, e effect.Effect) error {
 		return w.inspectVolumes(ctx, e)
 	case *effect.CheckArrival:
 		return w.checkArrival(ctx, e)
+	case *effect.CompareCopies:
+		return w.compareCopies(ctx, e)
 	case effect.AbandonFailover:
 		return w.replicator.AbandonFailover(ctx, e.Volumes)
 	case *effect.DemoteVolumes:

@@ -86,7 +86,7 @@ func (m *Manager) Conditions() []alerts.Condition {
 	in := m.inspector
 	return slices.Concat(
 		in.replicas.Conditions(), in.volumes.Conditions(), in.foundData.Conditions(), in.anonymous.Conditions(),
-		m.replacedDisks(), m.undeletedConditions(),
+		m.undeletedConditions(),
 	)
 }
 

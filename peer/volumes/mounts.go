@@ -11,7 +11,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/identity"
@@ -152,12 +151,4 @@ func (m *Manager) MountsBelow(dirs []string) (points []string) {
 		}
 	}
 	return points
-}
-
-// replacedDisks returns a condition for each task that has started on a blank disk in place of its own.
-func (m *Manager) replacedDisks() []alerts.Condition {
-	if mounted := m.mounted.Load(); mounted != nil {
-		return core.ReplacedDisks(*mounted)
-	}
-	return nil
 }

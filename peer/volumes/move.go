@@ -112,6 +112,9 @@ func (mv *move) run(ctx context.Context) error {
 	if err := mv.checkPaths(ctx, w); err != nil {
 		return err
 	}
+	if err := mv.checkDirectoriesArrived(ctx, w); err != nil {
+		return err
+	}
 	if anonymous := volumes.OnlyAnonymous(w, mv.slot); anonymous != nil {
 		return mv.moveWithAnonymousVolumes(ctx, w, anonymous)
 	}

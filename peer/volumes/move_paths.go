@@ -22,11 +22,11 @@ func (mv *move) checkPaths(ctx context.Context, w *world.World) error {
 	}
 
 	for _, path := range job.Spec.Data() {
-		if !mv.isPathMissing(ctx, mv.target.ID, path) {
+		if mv.pathContent(ctx, mv.target.ID, path) != api.PathMissing {
 			continue
 		}
 		// If the path is missing even where the task runs, the agents do not see the file systems of their engines.
-		if mv.isPathMissing(ctx, assignment.Owner(), path) {
+		if mv.pathContent(ctx, assignment.Owner(), path) == api.PathMissing {
 			continue
 		}
 
@@ -46,8 +46,15 @@ func runsElsewhere(w *world.World, assignment *record.Assignment, node api.NodeI
 	return owner != node && w.Node(owner).Up()
 }
 
-// isPathMissing asks a node whether a host path is missing there. It returns false if the query fails.
-func (m *Manager) isPathMissing(ctx context.Context, node api.NodeID, path string) bool {
+// pathContent asks a node what it has at a host path. It returns "" if the node is down or the query fails.
+func (m *Manager) pathContent(ctx context.Context, node api.NodeID, path string) api.PathContent {
+	if !m.state.View().Node(node).Up() {
+		return ""
+	}
+
 	resp, err := rpc.PreparePath.Call(ctx, m.state.RPC, node, rpc.PathRequest{Path: path})
-	return err == nil && resp.Found == api.PathMissing
+	if err != nil {
+		return ""
+	}
+	return resp.Found
 }

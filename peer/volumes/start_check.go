@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/ancestry"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
+	"github.com/exitae337/orchestergo/peer/volumes/replicate"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -87,4 +88,29 @@ func (m *Manager) checkArrival(ctx context.Context, e *effect.CheckArrival) erro
 
 	e.Reverted, err = ancestry.WasLeftBefore(parent, ancestry.Move(e.Move))
 	return err
+}
+
+// compareCopies asks the copies of a volume what they descend from. It reads the volume's timeline afterwards, because a
+// snapshot is recorded there before it is sent.
+func (m *Manager) compareCopies(ctx context.Context, e *effect.CompareCopies) error {
+	ctx, cancel := context.WithTimeout(ctx, state.EngineWait)
+	defer cancel()
+
+	e.IsNewer = map[api.NodeID]bool{}
+	for node, origin := range callEach(ctx, m, rpc.CopyOrigin, e.At, rpc.DeletionRequest{Name: e.Volume}) {
+		isBehind, err := m.replicator.IsBehind(ctx, e.Volume, replicate.Origin(origin))
+		if err != nil {
+			return err
+		}
+		e.IsNewer[node] = isBehind
+	}
+	return nil
+}
+
+func (m *Manager) serveCopyOrigin(ctx context.Context, req rpc.DeletionRequest) (rpc.CopyOriginResponse, error) {
+	if !m.canCopy {
+		return rpc.CopyOriginResponse{}, errNoVolumes
+	}
+	origin, err := m.replicator.OriginOf(ctx, req.Name)
+	return rpc.CopyOriginResponse(origin), err
 }

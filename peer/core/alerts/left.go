@@ -65,7 +65,6 @@ func leftDataEvents(in Input) []Event {
 	addUnconfirmedLosses(in.World, byJob)
 	addStaleWrites(in.World, byJob)
 	addOldDirectories(in.World, byJob)
-	addReplacedDisks(in, byJob)
 	return slices.Collect(maps.Values(byJob))
 }
 

@@ -235,7 +235,6 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 	api.AlertNodeAway:           func(Encoded) Fact { return HasClients{} },
 	api.AlertImageNotCopied:     func(e Encoded) Fact { return UncopiedImage{e.Subject, api.NodeID(e.Detail)} },
 	kindFinishing:               decodeFinishing,
-	kindReplacedDisk:            decodeReplacedDisk,
 	api.AlertTaskTwice: func(e Encoded) Fact {
 		job, number, _ := strings.Cut(e.Subject, "/")
 		slot, _ := strconv.Atoi(number)

@@ -52,7 +52,6 @@ const pinned = `{"kind":"address_conflict","subject":"192.0.2.50","detail":"02:0
 {"kind":"path_mtu","subject":"id"}
 {"kind":"port_closed","subject":"web/80","detail":"taken"}
 {"kind":"reload_failed"}
-{"kind":"replaced_disk","subject":"db 1 1767268800000 \"/my disk\""}
 {"kind":"table_full"}
 {"kind":"task_twice","subject":"web/2"}
 {"kind":"task_unhealthy","subject":"web.0@2"}
@@ -81,7 +80,6 @@ func TestConditionsOnTheWire(t *testing.T) {
 			{Fact: alerts.FailingTask{Attempt: "web.0@2"}},
 			{Fact: alerts.StuckScaling{Job: "web", Obstacle: autoscale.AtMaximum}},
 			{Fact: alerts.FailedReload{}},
-			{Fact: alerts.ReplacedDisk{Slot: record.PinKey{Job: "db", Slot: 1}, Dir: "/my disk", At: noon}},
 			{Fact: alerts.HasClients{}},
 			{Fact: alerts.HeldAddress{Address: "192.0.2.50"}},
 			{Fact: alerts.ContestedAddress{Address: "192.0.2.50", MAC: "02:00:00:00:00:01"}},

@@ -20,3 +20,11 @@ type CheckArrival struct {
 
 	Reverted bool // the volume is what an earlier move had left here
 }
+
+// CompareCopies asks the nodes with copies of a volume whether they have a snapshot from which this node's data does not descend.
+type CompareCopies struct {
+	Volume string
+	At     []api.NodeID
+
+	IsNewer map[api.NodeID]bool // lacks the nodes that did not answer
+}

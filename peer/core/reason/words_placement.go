@@ -55,7 +55,7 @@ const (
 	DataSplit           Code = "%s; to move the volumes to one node, run: orch move %s NODE"
 	DataNodeUnreachable Code = "%s and has been unreachable since %s; %s"
 	DataNodeLeft        Code = "%s and has left the cluster; %s"
-	HintMoveWithoutData Code = "to start on another node without the data, run: orch move %s"
+	HintMoveWithoutData Code = "to start on another node without the data, run: orch move %s --without-data"
 	HintMoveOnceStopped Code = "once you are sure that the old task has stopped, run: orch move %s"
 
 	HintMoveAfterRestore Code = "if you restore the data on another node, run: orch move %s NODE"
@@ -66,9 +66,9 @@ const (
 	TiedToDepartedNode Code = "the job can run only on the node where it was deployed, but that node has left the cluster; " +
 		"on a node that has the project files, run: orch deploy"
 
-	OnlyOldData     Code = "%s; to start with that data, run: orch move %s %s"
-	HintUseOldData  Code = "to start with that data, run: orch move %s %s; %s"
-	HintSkipOldData Code = "to start without the data, run: orch move %s %s"
+	OnlyOldData     Code = "%s; to start with that data, run: orch move %s %s --without-data"
+	HintUseOldData  Code = "to start with that data, run: orch move %s %s --without-data; %s"
+	HintSkipOldData Code = "to start without the data, run: orch move %s %s --without-data"
 	DeleteVolume    Code = "to start without the data, first delete that old copy: orch volume rm %s --node %s"
 	DeletePaths     Code = "to start without the data, first move %s on node %s to another path"
 

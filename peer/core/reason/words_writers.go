@@ -70,8 +70,7 @@ const (
 
 	OnlyLeftover Code = "the current data of volume %s was removed, and %s has only an outdated version. " +
 		"To find the removed data, run: orch volume ls --deleted; to start with the outdated data, run: orch move %s %[2]s"
-	DiskReplaced Code = "%s started without its data: %s on %s was empty, and is on another disk than before. " +
-		"Mount the old disk or restore the data, before a backup of the empty directory replaces a good one"
+	DiskReplaced     Code = "%s on %s is empty, and on another disk than at the last start. Mount the old disk, or restore the data"
 	BelowMissingDisk Code = "nothing is mounted at %s on %s. Mount the disk, or to use the directory without it, " +
 		"run there: mount --bind %[1]s %[1]s"
 )

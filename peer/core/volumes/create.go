@@ -31,6 +31,7 @@ type ToMake struct {
 	ReadOnlyUse bool           // the task mounts the volume only read-only
 	Incarnation int64          // in Unix ms; the engine stores it with the volume if that is new
 	MustExist   bool           // the volume must exist already: the engine had it before, or its data is on the network
+	Supplied    bool           // the volume is external, so a user must have created it
 	Discard     action.Discard // deletes a removed volume of that name first, unless its Incarnation is 0
 }
 
@@ -88,6 +89,10 @@ func (m *Manager) volumesFor(spec *api.Job, slot int, now time.Time) ([]ToMake, 
 		guardsOthers := request.Unbound && m.isNeededPrimary(name)
 		request.MustExist = hasData || guardsOthers || m.mustExistOnNetwork(spec, mount)
 
+		// A recorded volume that may be empty is one that a user has asked for, as with a move.
+		isUnchosen := request.Unbound || len(m.index.Volumes[name]) == 0
+		request.Supplied = policy.IsSupplied(mount) && isUnchosen && !request.Scratch
+
 		// A copy can be neither updated nor promoted while a task writes to its volume.
 		isUnboundWriter := request.Unbound && !request.ReadOnlyUse
 		if isUnboundWriter && m.OwnRecord(name).IsReplica() {
@@ -133,7 +138,7 @@ func (m *Manager) mustExistOnNetwork(spec *api.Job, mount api.Volume) bool {
 	return !mount.Anywhere() && !spec.StaysOnNode(mount.Source)
 }
 
-// creationRequest returns the request to create a job's volume on this node. The caller sets Unbound and MustExist.
+// creationRequest returns the request to create a job's volume on this node. The caller sets Unbound, MustExist and Supplied.
 func (m *Manager) creationRequest(spec *api.Job, mount api.Volume, now time.Time) ToMake {
 	key := record.VolumeKey{Name: mount.Source, Engine: m.engine}
 	request := ToMake{
@@ -378,7 +383,7 @@ func (f *volumeFlow) makeVolume(driver string, request ToMake) (runtime.Volume, 
 	}
 
 	// A volume that should already exist must not be silently created empty.
-	if request.MustExist {
+	if request.MustExist || request.Supplied {
 		find := &effect.FindVolumes{Driver: driver, Names: []string{request.Source}}
 		if err := f.Do(find); err != nil {
 			return runtime.Volume{}, err
@@ -389,7 +394,10 @@ func (f *volumeFlow) makeVolume(driver string, request ToMake) (runtime.Volume, 
 			if f.m.isLocal(f.m.primaryOf(request.Source)) {
 				return runtime.Volume{}, reason.New(reason.PrimaryMissing).Err()
 			}
-			return runtime.Volume{}, reason.New(reason.NetworkVolumeMissing).Err()
+			if request.MustExist {
+				return runtime.Volume{}, reason.New(reason.NetworkVolumeMissing).Err()
+			}
+			return runtime.Volume{}, reason.New(reason.ExternalNotHere, request.Source).Err()
 		}
 	}
 

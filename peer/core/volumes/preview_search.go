@@ -38,7 +38,7 @@ func PreviewSearch(w *world.World, job *record.Job, entries []api.PlanData, sear
 	return append(entries, results...)
 }
 
-// candidateEntries returns an entry for each found volume that the task uses or waits for.
+// candidateEntries returns an entry for each found volume that the task uses or waits for, and for a missing external one.
 func (p slotPreview) candidateEntries(mount api.Volume, choice policy.Choice) (entries []api.PlanData) {
 	for _, find := range policy.OnePerEngine(choice.Candidates) {
 		if find.Volume != mount.Source {
@@ -52,6 +52,10 @@ func (p slotPreview) candidateEntries(mount api.Volume, choice policy.Choice) (e
 			detail = detail.Replace(reason.SearchFound, reason.SearchEmpty)
 		}
 		entries = append(entries, p.findEntry(choice.Effect, mount, find, detail))
+	}
+
+	if choice.Missing == mount.Source {
+		entries = append(entries, p.entry(api.DataMissing, mount, reason.New(reason.SearchWaits, p.slot, choice.Why), nil))
 	}
 	return entries
 }
@@ -67,14 +71,10 @@ func (p slotPreview) searchWarnings(mount api.Volume, choice policy.Choice, sear
 	}
 
 	for _, node := range slices.Sorted(maps.Keys(search.Unknown)) {
-		if search.IsUnknown(node, name) {
+		if search.IsUnknown(node, name) && choice.Missing != name {
 			detail := reason.New(reason.SearchSkipped, p.w.NameOf(node), name, search.Unknown[node])
 			entries = append(entries, p.findEntry(api.DataUnsearched, mount, policy.Find{Node: node}, detail))
 		}
-	}
-
-	if mount.External && len(search.Unrecorded(p.w, []string{name})) == 0 {
-		entries = append(entries, p.entry(api.DataMissing, mount, reason.New(reason.SearchMissing, name), nil))
 	}
 	return entries
 }

@@ -96,6 +96,13 @@ type LeasesResponse struct {
 	Granted []string `json:"names,omitempty"` // the volumes on which the voter grants a lease
 }
 
+// CopyOriginResponse is the response to [CopyOrigin]. It is empty if the copy would follow any primary.
+type CopyOriginResponse struct {
+	Tenure       string    `json:"tenure,omitempty"`
+	TakenAt      time.Time `json:"taken_at,omitzero"`
+	SnapshotTime time.Time `json:"time,omitzero"`
+}
+
 // ReplicaStateResponse is the response to [ReplicaState]: an [effect.ReplicaState] as it is sent.
 type ReplicaStateResponse struct {
 	Room         bool  `json:"on,omitempty"`

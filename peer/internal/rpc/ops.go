@@ -29,6 +29,8 @@ var (
 var (
 	// RequestLeases asks a voter to grant the caller leases on volumes.
 	RequestLeases = Op[LeasesRequest, LeasesResponse]{name: "promise", protocol: dataProtocol}
+	// CopyOrigin asks a node which snapshot the primary of a volume must descend from, for its copy to follow.
+	CopyOrigin = Op[DeletionRequest, CopyOriginResponse]{name: "copy origin", protocol: dataProtocol}
 	// ReplicaState asks a node how recent its replicas of a volume group are, and whether it could promote them.
 	ReplicaState = Op[VolumesRequest, ReplicaStateResponse]{name: "copied", protocol: dataProtocol}
 	// ListReplicas returns the snapshot times of a node's replicas of a volume group, or of all its replicas if no volume is named.

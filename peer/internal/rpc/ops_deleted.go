@@ -42,6 +42,4 @@ type SaveSnapshotsResponse struct {
 	Saved bool `json:"saved,omitempty"`
 	// Failure says why snapshots that exist nowhere else were not saved.
 	Failure string `json:"failure,omitempty"`
-	// Foreseeable marks a failure that is no fault of the disk, such as a lack of space.
-	Foreseeable bool `json:"foreseeable,omitempty"`
 }

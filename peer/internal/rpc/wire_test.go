@@ -70,6 +70,7 @@ func samples() []sample {
 		of(rpc.CompareEngine, rpc.EngineRequest{Engine: "e1", Volumes: names}, volumes),
 		of(rpc.RequestLeases, rpc.LeasesRequest{Requests: []effect.LeaseRequest{{Volume: "db", Stamp: stamp, Failover: true}}},
 			rpc.LeasesResponse{Granted: names}),
+		of(rpc.CopyOrigin, rpc.DeletionRequest{Name: "db"}, rpc.CopyOriginResponse{Tenure: "e/1/0", TakenAt: at, SnapshotTime: at}),
 		of(rpc.ReplicaState, named, rpc.ReplicaStateResponse{SnapshotTime: at.UnixMilli(), Room: true, Damaged: true, Promoting: true}),
 		of(rpc.ListReplicas, named, volumes),
 		of(rpc.ListSnapshots, named, volumes),

@@ -25,7 +25,10 @@ func TimeOfStores(all []*Store) (time.Time, error) {
 }
 
 // TakenAt returns when the replica's newest snapshot was taken, or the zero time. Unlike [Time], it ignores [Store.MarkUnchanged].
-func (s *Store) TakenAt() (time.Time, error) { return newestCommon([]*os.Root{s.root}) }
+func (s *Store) TakenAt() (time.Time, error) { return TakenAt(s.root) }
+
+// TakenAt is [Store.TakenAt] for a replica that is not open.
+func TakenAt(replica *os.Root) (time.Time, error) { return newestCommon([]*os.Root{replica}) }
 
 // newestCommon returns the latest snapshot time that all replicas have prepared, committed or applied, or the zero time.
 func newestCommon(replicas []*os.Root) (time.Time, error) {

@@ -43,27 +43,9 @@ func (pl *planner) keepImagesOfData(ctx context.Context, c console.Client) error
 		return err
 	}
 
-	// Decide for the services with data of their own.
-	digests := map[string]string{} // by job
-	var leaders []api.Job
-	for _, s := range asked {
-		finding := findings[s.Job.Name]
-		if finding.last.State == "" || finding.last.Job != "" {
-			continue
-		}
-
-		s.Job.Digest = pl.plan.notes.pulledSince(s.Job, finding.last)
-		if s.Job.Digest == "" || s.Job.Digest == finding.last.Digest {
-			pl.reportDataImage(s, finding)
-			if !finding.canKeep() {
-				continue
-			}
-			s.Job.Digest = finding.last.Digest
-		} else {
-			pl.report.Notef("%s gets the newer %s that was pulled with orch compose pull", s.Name, s.Job.Image)
-		}
-		digests[s.Job.Name] = s.Job.Digest
-		leaders = append(leaders, s.Job)
+	digests, leaders, err := pl.keepImagesOfOwnData(asked, findings)
+	if err != nil {
+		return err
 	}
 	leaders = append(leaders, filter(pl.plan.Jobs(), pl.plan.upgradesData)...)
 
@@ -96,6 +78,35 @@ func (pl *planner) keepImagesOfData(ctx context.Context, c console.Client) error
 		}
 	}
 	return nil
+}
+
+// keepImagesOfOwnData decides for the services with data of their own. It returns their digests by job, and their jobs.
+func (pl *planner) keepImagesOfOwnData(asked []compose.Service, findings map[string]imageFinding) (map[string]string, []api.Job, error) {
+	digests := map[string]string{}
+	var leaders []api.Job
+	for _, s := range asked {
+		finding := findings[s.Job.Name]
+		if finding.last.State == "" || finding.last.Job != "" {
+			continue
+		}
+
+		s.Job.Digest = pl.plan.notes.pulledSince(s.Job, finding.last)
+		if s.Job.Digest == "" || s.Job.Digest == finding.last.Digest {
+			if finding.last.State == api.DataImageGone {
+				return nil, nil, imageGoneError(s, finding.last)
+			}
+			pl.reportDataImage(s, finding)
+			if !finding.canKeep() {
+				continue
+			}
+			s.Job.Digest = finding.last.Digest
+		} else {
+			pl.report.Notef("%s gets the newer %s that was pulled with orch compose pull", s.Name, s.Job.Image)
+		}
+		digests[s.Job.Name] = s.Job.Digest
+		leaders = append(leaders, s.Job)
+	}
+	return digests, leaders, nil
 }
 
 // hasOpenTag reports whether the service is new, and neither a pull, a build nor its file says which image its tag means.
@@ -176,6 +187,13 @@ func (pl *planner) imageProbe(s compose.Service) api.Job {
 	return domains.AsProbe(probe, pl.plan.stored[probe.Name])
 }
 
+// imageGoneError refuses to give a service another image than the one that last ran on its data.
+func imageGoneError(s compose.Service, last api.DataImage) error {
+	return api.Errorf(api.VolumeDiffers, "the image that last ran on the data of %s (%s@%s) is gone from the nodes and the registry, "+
+		"and another image may convert or refuse the data. Nothing was changed", s.Name, s.Job.Image, last.Digest).
+		WithHint("to use the current image: %s", upgradeCommand)
+}
+
 // reportDataImage tells the user if the service does not get the newest image, or not the one that last ran on its data.
 func (pl *planner) reportDataImage(s compose.Service, f imageFinding) {
 	image := s.Job.Image
@@ -185,9 +203,6 @@ func (pl *planner) reportDataImage(s compose.Service, f imageFinding) {
 	}
 
 	switch {
-	case f.last.State == api.DataImageGone:
-		pl.report.Warnf("the image that last ran on the data of %s (%s@%s) is gone from the nodes and the registry. "+
-			"The service gets another image, which may convert or refuse the data", s.Name, image, f.last.Digest)
 	case f.last.State == api.DataImageUnknown:
 		pl.report.Warnf("cannot find the image that last ran on the data of %s. "+
 			"The service may get a newer %s, which may convert or refuse the data", s.Name, image)

@@ -177,10 +177,12 @@ func (pr *preparer) createVolumeGroup(ctx context.Context, c console.Client, gro
 	}
 
 	for _, volume := range group.Volumes {
-		request := volumeCreation(volume, group.Node)
-		if !volume.External { // the project must not own an external volume
-			request.Project = pr.plan.Project
+		if volume.External {
+			continue // only a user creates it
 		}
+
+		request := volumeCreation(volume, group.Node)
+		request.Project = pr.plan.Project
 		if _, err := c.CreateVolume(ctx, request); err != nil {
 			return false
 		}

@@ -109,7 +109,7 @@ func (c *uninstallCommand) check(ctx context.Context, machines []*machine.Machin
 		var volumes []api.VolumeCopy
 		_ = m.Ask(ctx, machine.Question{Command: "volume ls", Answer: &volumes}) // early releases have none, and all volumes stay anyway
 		if end == nil && !isBanned(m.Facts) {
-			preview.Evacuation(c.env.Report(), volumes, m.Agent.Self.ID, nil)
+			preview.Evacuation(c.env.Report(), volumes, m.Agent.Self.ID)
 		}
 		for _, v := range volumes {
 			if v.Node == m.Agent.Self.ID && api.ValidVolumeName(v.Name) {

@@ -28,32 +28,22 @@ func Drain(ctx context.Context, report output.Reporter, c console.Client, name s
 	}
 	all, err := c.Volumes(ctx)
 	if err != nil {
-		report.Warnf("cannot check which snapshots are deleted when the volumes of %s move: %v", node.Name, err)
+		report.Warnf("cannot check what is replaced when the volumes of %s move: %v", node.Name, err)
 		return
 	}
-	Evacuation(report, all, node.ID, func(volume string) Deletion { return PlanDeletion(ctx, c, volume) })
+	Evacuation(report, all, node.ID)
 }
 
-// Evacuation warns of the snapshots and old data that may be replaced, and of the host directories
-// that become outdated, when a node drains or leaves. All is the list of volumes. The
-// function plan asks the nodes about a volume, and is nil if they cannot be asked.
-func Evacuation(report output.Reporter, all []api.VolumeCopy, node api.NodeID, plan func(volume string) Deletion) {
+// Evacuation says where snapshots are kept, and warns of the old data that may be replaced, and of the host
+// directories that become outdated, when a node drains or leaves. All is the list of volumes.
+func Evacuation(report output.Reporter, all []api.VolumeCopy, node api.NodeID) {
 	for _, v := range all {
 		if !warnings.MovesOff(v, node) {
 			continue
 		}
 
-		copies := slices.DeleteFunc(Named(all, v.Name), func(other api.VolumeCopy) bool { return !other.Copy })
-		switch {
-		case len(copies) == 0:
-		case plan != nil && plan(v.Name).keepsSnapshots(copies):
-			report.Notef("If volume %s moves to a node with a copy, its earlier snapshots are kept, unless that node runs short of "+
-				"disk space first. To find them: orch volume ls --deleted", v.Name)
-		case len(copies) == 1:
-			report.Warnf("all snapshots of volume %s are deleted if it moves to %s, which has its only copy, "+
-				"unless that node can duplicate the copy", v.Name, copies[0].NodeName)
-		default:
-			report.Notef("If volume %s moves to a node with a copy, that copy's snapshots are deleted; other copies keep theirs", v.Name)
+		if slices.ContainsFunc(Named(all, v.Name), func(other api.VolumeCopy) bool { return other.Copy }) {
+			report.Notef("If volume %s moves to a node with a copy, its earlier snapshots are kept. To find them: orch volume ls --deleted", v.Name)
 		}
 
 		for _, old := range Named(all, v.Name) {

@@ -5,7 +5,6 @@ package policy
 import (
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
@@ -73,22 +72,12 @@ func IsOnNestedDisk(path, point string, mounted ...string) bool {
 // DiskUse is what a node remembers about the disk with one directory of a task.
 type DiskUse struct {
 	ID string `json:"id"` // see [runtime.DirState.Disk]
-
-	// Replaced is the ID of the disk that the task had before it found the directory empty on another one, or "".
-	Replaced   string    `json:"replaced,omitempty"`
-	ReplacedAt time.Time `json:"replaced_at,omitzero"`
 }
 
-// After returns what to remember once the task has found its directory in the given state. Files on another disk are taken
-// for a copy of the data.
-func (u DiskUse) After(found runtime.DirState, now time.Time) DiskUse {
-	if found.Disk == "" || found.Disk == u.ID {
-		return u
-	}
-	if u.ID == "" || found.Disk == u.Replaced || !found.Empty {
-		return DiskUse{ID: found.Disk}
-	}
-	return DiskUse{ID: found.Disk, Replaced: u.ID, ReplacedAt: now}
+// IsReplacedBy reports whether a directory in the given state is on a blank disk in place of this one. Files on another
+// disk are taken for a copy of the data.
+func (u DiskUse) IsReplacedBy(found runtime.DirState) bool {
+	return u.ID != "" && found.Disk != "" && found.Disk != u.ID && found.Empty
 }
 
 // HostDirs returns the host paths with data that a task reads or writes, including scratch mounts.

@@ -2,7 +2,6 @@ package policy_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/runtime"
@@ -44,25 +43,19 @@ func TestNestedDisk(t *testing.T) {
 }
 
 func TestDiskUse(t *testing.T) {
-	now := time.Unix(1e9, 0)
-	old := policy.DiskUse{ID: "old"}
-	replaced := policy.DiskUse{ID: "new", Replaced: "old", ReplacedAt: now}
-
 	for name, tt := range map[string]struct {
-		before policy.DiskUse
+		before string
 		found  runtime.DirState
-		want   policy.DiskUse
+		want   bool
 	}{
-		"first start":       {policy.DiskUse{}, runtime.DirState{Disk: "old", Empty: true}, old},
-		"emptied":           {old, runtime.DirState{Disk: "old", Empty: true}, old},
-		"unknown disk":      {old, runtime.DirState{Empty: true}, old},
-		"copied":            {old, runtime.DirState{Disk: "new"}, policy.DiskUse{ID: "new"}},
-		"blank disk":        {old, runtime.DirState{Disk: "new", Empty: true}, replaced},
-		"restart on it":     {replaced, runtime.DirState{Disk: "new"}, replaced},
-		"old disk has come": {replaced, runtime.DirState{Disk: "old", Empty: true}, old},
+		"first start":  {"", runtime.DirState{Disk: "old", Empty: true}, false},
+		"emptied":      {"old", runtime.DirState{Disk: "old", Empty: true}, false},
+		"unknown disk": {"old", runtime.DirState{Empty: true}, false},
+		"copied":       {"old", runtime.DirState{Disk: "new"}, false},
+		"blank disk":   {"old", runtime.DirState{Disk: "new", Empty: true}, true},
 	} {
-		if got := tt.before.After(tt.found, now); got != tt.want {
-			t.Errorf("%s: got %+v, want %+v", name, got, tt.want)
+		if got := (policy.DiskUse{ID: tt.before}).IsReplacedBy(tt.found); got != tt.want {
+			t.Errorf("%s: got %v, want %v", name, got, tt.want)
 		}
 	}
 }

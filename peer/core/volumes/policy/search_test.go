@@ -27,6 +27,13 @@ func TestChooseData(t *testing.T) {
 	tiedToN2 := func(_ *world.World, job *record.Job) {
 		job.Spec.Volumes = append(job.Spec.Volumes, api.NamedVolume("pgdata", "/pg"))
 	}
+	external := func(_ *world.World, job *record.Job) {
+		job.Spec.Volumes = []api.Volume{{Type: "volume", Source: "uploads", Target: "/uploads", External: true}}
+	}
+	externalOnN2 := func(w *world.World, job *record.Job) {
+		external(w, job)
+		onlyN2(w, job)
+	}
 	token := func(request string) change {
 		return func(_ *world.World, job *record.Job) {
 			job.Keys = []record.UsedKey{{Key: record.ConfinementPrefix, Request: request}}
@@ -57,6 +64,11 @@ func TestChooseData(t *testing.T) {
 		{"a constraint leaves nothing", on{"n1": {}}, onlyN2, api.DataNew, "", ""},
 		{"other data chooses", on{"n1": {}, "n2": {}}, tiedToN2, api.DataFound, "n2", ""},
 		{"other data is elsewhere", on{"n1": {}}, tiedToN2, api.DataUndecided, "", reason.SearchTied},
+
+		{"a missing external volume", nil, external, api.DataMissing, "", reason.SearchIncomplete},
+		{"an external volume", on{"n2": {}}, external, api.DataFound, "n2", ""},
+		{"an empty external volume", on{"n1": prepared, "n2": prepared}, external, api.DataNew, "", ""},
+		{"an excluded external volume", on{"n1": {}}, externalOnN2, api.DataMissing, "", reason.SearchIncomplete},
 
 		{"the node forbids it", on{"n2": foreign}, nil, api.DataDenied, "", reason.SearchNodeForbids},
 		{"unknown permissions", on{"n2": foreign}, n2Down, api.DataFound, "n2", ""},
