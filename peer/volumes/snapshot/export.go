@@ -15,6 +15,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
 )
 
+// FilesIn returns the directory with the files of the current snapshot, given that of a replica.
+func FilesIn(replica string) string { return path.Join(replica, filesDir) }
+
 // Export copies the current snapshot as a plain tree into the empty directory dst, with attributes, hard links and holes. The tree shares
 // no inode with the replica, and is durable when Export returns. Unless only is nil, the tree has only the paths for which it returns
 // true, and their parent directories. Damaged files are copied as they are, and missing ones are left out: see [Check].

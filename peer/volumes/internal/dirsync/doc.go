@@ -33,6 +33,7 @@
 //   - store.go: the steps for a target that is a store
 //   - idmap.go: matching the files of a store that was filled from another disk
 //   - target.go: applying steps to a plain tree
+//   - archive_write.go, archive_read.go: a tree as a tar archive
 //   - compress.go: compressing the data of steps
 //   - swap.go: exchanging two directories atomically
 //   - sys_linux.go: system calls that only Linux has

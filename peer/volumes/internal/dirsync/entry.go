@@ -16,6 +16,9 @@ type Entry struct {
 	Extended string // the extended attributes as JSON, so that entries can be compared with ==; see also [SpecialLinks]
 }
 
+// localXattrs are the extended attributes that are specific to a machine, and so are not synced.
+var localXattrs = []string{"security.selinux", "system.nfs4_acl"}
+
 // isSameObject reports whether two entries describe the same file system object. Content and attributes may differ.
 func (e Entry) isSameObject(other Entry) bool {
 	if e.Mode.Type() != other.Mode.Type() {

@@ -239,9 +239,6 @@ func copyRange(to, from *os.File, start, end int64) error {
 	return err
 }
 
-// localXattrs are the extended attributes that are specific to a machine, and so are not synced.
-var localXattrs = []string{"security.selinux", "system.nfs4_acl"}
-
 // readXattrs returns the extended attributes of a file or directory in the form of [Entry.Extended].
 func readXattrs(f *os.File) (string, error) {
 	all, err := xattrsOf(f)

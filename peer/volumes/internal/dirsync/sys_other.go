@@ -32,6 +32,8 @@ func nextData(_ *os.File, offset int64) int64 { return offset }
 
 func readXattrs(*os.File) (string, error) { return "", errors.ErrUnsupported }
 
+func xattrsOf(*os.File) (map[string][]byte, error) { return nil, errors.ErrUnsupported }
+
 func setXattrs(*os.File, string, Entry) error { return errors.ErrUnsupported }
 
 func makeSpecial(*os.File, string, Entry) error { return errors.ErrUnsupported }

@@ -124,18 +124,29 @@ func Attributes(root *os.Root, name string) (Entry, error) {
 // Fingerprint returns a hash of the paths, inode numbers and ctimes of a tree, which differs after any change below its root. It reads no
 // file contents.
 func Fingerprint(root *os.Root) (string, error) {
-	sum := xxhash.New()
+	sum := newFingerprint()
 	err := walk(root, writersStopped, func(_ *directory, _, name string, st fileStat) error {
-		if name == "." {
-			st.ctime = 0 // renaming the root changes its ctime, but not the tree
-		}
-
-		// The device number is left out, since it can change at a reboot.
-		record := []byte(name + "\x00")
-		record = binary.AppendUvarint(record, st.inode)
-		record = binary.AppendVarint(record, st.ctime)
-		_, err := sum.Write(record)
-		return err
+		sum.add(name, st)
+		return nil
 	})
-	return fmt.Sprintf("%016x", sum.Sum64()), err
+	return sum.String(), err
 }
+
+// A fingerprint computes the result of [Fingerprint] during a walk.
+type fingerprint struct{ digest *xxhash.Digest }
+
+func newFingerprint() fingerprint { return fingerprint{xxhash.New()} }
+
+func (f fingerprint) add(name string, st fileStat) {
+	if name == "." {
+		st.ctime = 0 // renaming the root changes its ctime, but not the tree
+	}
+
+	// The device number is left out, since it can change at a reboot.
+	record := []byte(name + "\x00")
+	record = binary.AppendUvarint(record, st.inode)
+	record = binary.AppendVarint(record, st.ctime)
+	_, _ = f.digest.Write(record) // cannot fail
+}
+
+func (f fingerprint) String() string { return fmt.Sprintf("%016x", f.digest.Sum64()) }
