@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -39,7 +40,7 @@ func (j Job) ChangesOnlyScheduling(next Job) bool {
 const LabelRun = "orch.run"
 
 // SameWork reports whether the tasks of j and next run the same program on the same input. It ignores how many tasks run, where and when,
-// their resources, and how they are labeled, monitored, stopped and retried.
+// their resources, whether their secrets are writable, and how they are labeled, monitored, stopped and retried.
 func (j Job) SameWork(next Job) bool {
 	// A failed lookup or another pull policy leaves a job without a digest, which does not show that the image has changed.
 	if j.Digest == "" && next.Pull != "always" || next.Digest == "" {
@@ -56,6 +57,11 @@ func (j Job) workHash() string {
 	j.Logging, j.Healthcheck = Logging{}, Healthcheck{}
 	j.StopSignal, j.StopTimeout = "", 0
 	j.Pull = ""
+
+	j.Secrets = slices.Clone(j.Secrets)
+	for i := range j.Secrets {
+		j.Secrets[i].Writable = false
+	}
 	return j.TemplateHash(0)
 }
 

@@ -18,6 +18,9 @@ func TestSameWork(t *testing.T) {
 		{"the pull policy", func(_, j *api.Job) { j.Pull, j.Digest = "never", "" }, true},
 		{"a first digest", func(old, _ *api.Job) { old.Digest = "" }, true},
 		{"a first digest after a pull", func(old, j *api.Job) { old.Digest, j.Pull = "", "always" }, false},
+		{"a file that becomes read-only", func(old, j *api.Job) {
+			old.Secrets, j.Secrets = []api.SecretFile{{Secret: "seed", Writable: true}}, []api.SecretFile{{Secret: "seed"}}
+		}, true},
 		{"another digest", func(_, j *api.Job) { j.Digest = "sha256:2" }, false},
 		{"the label for a new run", func(_, j *api.Job) { j.Labels = map[string]string{api.LabelRun: "2"} }, false},
 		{"the command", func(_, j *api.Job) { j.Command = []string{"other"} }, false},

@@ -24,6 +24,28 @@ type SecretFile struct {
 	Version string `json:"version,omitempty"`
 }
 
+// LabelReadOnlyCopies lists the paths of a job's configs that stand for writable bind mounts of a Compose file, separated by colons.
+// The program may expect to change those files.
+const LabelReadOnlyCopies = "orch.read-only-copies"
+
+// SetReadOnlyCopies sets [LabelReadOnlyCopies] to those of the paths that fit into a label. The job's labels must not be nil.
+func (j *Job) SetReadOnlyCopies(paths []string) {
+	delete(j.Labels, LabelReadOnlyCopies)
+	for _, path := range paths {
+		value := strings.TrimPrefix(j.Labels[LabelReadOnlyCopies]+":"+path, ":")
+		if checkLabel(LabelReadOnlyCopies, value) == "" {
+			j.Labels[LabelReadOnlyCopies] = value
+		}
+	}
+}
+
+// ReadOnlyCopies returns the paths in [LabelReadOnlyCopies] at which the job still mounts a read-only file.
+func (j Job) ReadOnlyCopies() []string {
+	return slices.DeleteFunc(strings.Split(j.Labels[LabelReadOnlyCopies], ":"), func(path string) bool {
+		return path == "" || !slices.ContainsFunc(j.Secrets, func(f SecretFile) bool { return f.Path == path && !f.Writable })
+	})
+}
+
 // Secret is the metadata of a secret or config. The API never returns the value.
 type Secret struct {
 	Name      string    `json:"name"`

@@ -16,7 +16,7 @@ type allowance struct {
 // allowances is the complete list. Any other difference is a bug.
 var allowances = []allowance{
 	{"Moves, drains and `stop` may lose files outside volumes.", lostOutsideVolumes},
-	{"A mounted text file may be copied into the container. Writes to that copy are lost when the task restarts.", lostInCopy},
+	{"A mounted text file may be copied into the container. That copy is read-only.", refusedInCopy},
 	{"orch may keep data that Docker drops, such as an anonymous volume after `down` and `up`. `down -v` deletes it.", keptLonger},
 	{"Old data that a move has set aside stays, even after `down -v`.", setAside},
 	{"`cp` may fail on a tmpfs, where Docker silently copies nothing.", refusedTmpfs},
@@ -37,16 +37,10 @@ func lostOutsideVolumes(c comparison, d difference) bool {
 	return d.kind == missingLine && isService && viewer.placeOf(d.fact.file).kind == inContainer && c.mayLoseFiles(viewer.task)
 }
 
-// lostInCopy covers a write to a shipped file, unless the container that wrote it has been running ever since.
-func lostInCopy(c comparison, d difference) bool {
+// refusedInCopy covers a write to a shipped file.
+func refusedInCopy(c comparison, d difference) bool {
 	isCopy := func(at place) bool { return at.kind == inHostFile && c.shipped[at.id] }
-	if d.kind != missingLine || !slices.ContainsFunc(c.places[d.fact.line], isCopy) {
-		return false
-	}
-
-	task := d.fact.viewer
-	recreated := c.previous.running()[task].ID != c.docker.running()[task].ID
-	return !d.fact.isOwnWrite() || recreated || c.step.kind == restart || c.mayLoseFiles(task)
+	return d.kind == missingLine && slices.ContainsFunc(c.places[d.fact.line], isCopy)
 }
 
 // keptLonger covers a line in a container that Docker has replaced, or in an anonymous volume that Docker has abandoned but not deleted.

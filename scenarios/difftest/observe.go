@@ -57,8 +57,6 @@ type fact struct {
 	file, line string
 }
 
-func (f fact) isOwnWrite() bool { return strings.HasPrefix(f.line, f.viewer.String()+"@") }
-
 type facts map[fact]bool
 
 // add adds the output of visitScript. Repeated lines are numbered, so that it shows how often a one-time service has run.

@@ -88,7 +88,7 @@ func (p *Project) distributionOf(m bindMount, readOnly, relative bool) (h distri
 	switch {
 	case file && info.Size() <= api.MaxSecretSize:
 		ok = readOnly || isTimeZoneFile(m.source) || !isData(m.source, info)
-		return distribution{files: []config{{m.source, m.target, fileOf(info, readOnly)}}}, ok
+		return distribution{files: []config{{m.source, m.target, fileOf(info)}}}, ok
 	case file:
 		tree = readOnly
 	case info.IsDir():
@@ -139,8 +139,8 @@ func isData(name string, info fs.FileInfo) bool {
 
 // fileOf returns the permissions and the owner of the config that stands for a local file. The owner is set only if not
 // everybody can read the file, so that deploying as another user usually changes nothing.
-func fileOf(info fs.FileInfo, readOnly bool) api.SecretFile {
-	f := api.SecretFile{Mode: int(info.Mode().Perm()), Writable: !readOnly}
+func fileOf(info fs.FileInfo) api.SecretFile {
+	f := api.SecretFile{Mode: int(info.Mode().Perm())}
 	if s, ok := info.Sys().(*syscall.Stat_t); ok && f.Mode&0o004 == 0 {
 		f.UID, f.GID = int(s.Uid), int(s.Gid)
 	}
@@ -161,10 +161,13 @@ func (p part) mountDistributed(at []string, m bindMount, readOnly bool) bool {
 		p.made.Trees = append(p.made.Trees, *h.tree)
 		p.job.Volumes = append(p.job.Volumes, api.Volume{Type: "image", Source: h.tree.Image, Target: m.target, ReadOnly: true})
 	}
+
+	// Changes to a copy would be lost, so a write has to fail, unless the changes are disposable.
+	writable := !readOnly && (isTimeZoneFile(m.source) || inOneOf(m.target, p.extension(scratchKey)...))
 	var files []string
 	for _, f := range h.files {
 		files = append(files, f.target)
-		f.Secret, f.Path = p.configName(f.source), f.target
+		f.Secret, f.Path, f.Writable = p.configName(f.source), f.target, writable
 		p.job.Secrets = append(p.job.Secrets, f.SecretFile)
 		if !slices.ContainsFunc(p.plan.Values, func(v Value) bool { return v.Name == f.Secret }) {
 			p.plan.Values = append(p.plan.Values, Value{Name: f.Secret, File: f.source})
@@ -173,9 +176,10 @@ func (p part) mountDistributed(at []string, m bindMount, readOnly bool) bool {
 	if !isTimeZoneFile(m.source) {
 		there, _ := p.onNode(m.source) // a path that the node cannot have is refused if it has to be mounted
 		p.made.Copies = append(p.made.Copies, Copy{
-			Name: shorten(m.source), Path: there, Where: p.where(at), ReadOnly: readOnly,
-			bindMount: m, at: at, isDir: h.isDir, files: files,
+			Name: shorten(m.source), Path: there, ReadOnly: readOnly,
+			bindMount: m, at: at, isDir: h.isDir, isScratch: writable, files: files,
 		})
+		p.made.labelCopies()
 	}
 	return true
 }
@@ -197,23 +201,34 @@ func (p part) configName(source string) string {
 type Copy struct {
 	Name     string // its path from this directory
 	Path     string // the path that a mount would have on the project's node
-	Where    string // FILE:LINE of the mount, or ""
-	ReadOnly bool   // tasks cannot change the copy
+	ReadOnly bool   // the Compose file marks the mount as read-only
 
 	bindMount
-	at    []string // the path of the mount in the Compose file
-	isDir bool
-	files []string // the paths in the container of its files, if they are configs
+	at        []string // the path of the mount in the Compose file
+	isDir     bool
+	isScratch bool     // tasks can change the copy, and lose the changes
+	files     []string // the paths in the container of its files, if they are configs
 }
 
 // Target returns where tasks have the copy.
 func (c Copy) Target() string { return c.target }
 
-// IsIn reports whether the tasks of job have a copy in the place of c, which they can change only if they could change c.
+// IsIn reports whether the tasks of job have a copy in the place of c.
 func (c Copy) IsIn(job api.Job) bool {
 	asImage := func(v api.Volume) bool { return v.OfImage() && v.Target == c.target }
-	asConfig := func(f api.SecretFile) bool { return slices.Contains(c.files, f.Path) && f.Writable != c.ReadOnly }
+	asConfig := func(f api.SecretFile) bool { return slices.Contains(c.files, f.Path) }
 	return slices.ContainsFunc(job.Volumes, asImage) || slices.ContainsFunc(job.Secrets, asConfig)
+}
+
+// labelCopies lets the nodes know which files are read-only although the Compose file does not say so.
+func (s *Service) labelCopies() {
+	var paths []string
+	for _, c := range s.Copies {
+		if !c.ReadOnly && !c.isScratch {
+			paths = append(paths, c.target)
+		}
+	}
+	s.Job.SetReadOnlyCopies(paths)
 }
 
 // MountLive replaces the copies of local files and directories in s, a service of the plan, with bind mounts of the originals,
@@ -237,8 +252,10 @@ func (s *Service) replaceCopy(c Copy, v api.Volume, scratch bool) {
 	s.Job.Volumes = slices.DeleteFunc(s.Job.Volumes, func(o api.Volume) bool { return o.Target == c.target })
 	s.Job.Secrets = slices.DeleteFunc(s.Job.Secrets, func(f api.SecretFile) bool { return slices.Contains(c.files, f.Path) })
 
+	s.labelCopies()
+
 	s.Job.Volumes = append(s.Job.Volumes, v)
-	if scratch {
+	if scratch || c.isScratch {
 		s.Job.Scratch = append(s.Job.Scratch, c.target)
 	}
 }

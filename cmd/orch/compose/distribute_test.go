@@ -43,7 +43,11 @@ func shop(t *testing.T, dir, more string, mounts ...string) compose.Plan {
 func TestWhatIsHandedOut(t *testing.T) {
 	for _, tt := range []struct{ mount, more, want string }{
 		{"./site.conf:/etc/site.conf:ro", "", "config /etc/site.conf 0644"},
-		{"./site.conf:/etc/site.conf", "", "config /etc/site.conf 0644 writable"},
+		{"./site.conf:/etc/site.conf", "", "config /etc/site.conf 0644 hint"},
+		{"./site.conf:/etc/site.conf", "    x-orch-scratch: /etc/site.conf\n", "config /etc/site.conf 0644 writable"},
+		{"./site.conf:/etc/site.conf", "    x-orch-scratch: [/etc]\n", "config /etc/site.conf 0644 writable"},
+		{"./site.conf:/etc/site.conf:ro", "    x-orch-scratch: /etc/site.conf\n", "config /etc/site.conf 0644"},
+		{"./site.conf:/etc/site.conf, /etc", "", "config /etc/site.conf 0644 hint"}, // an anonymous volume is stored as scratch
 		{"./key.pem:/key.pem:ro", "", "config /key.pem 0600"},
 		{"./key.pem:/key.pem", "", "here"}, // as Traefik keeps its certificates
 		{"./empty.log:/empty.log", "", "here"},
@@ -79,8 +83,8 @@ func TestWhatIsHandedOut(t *testing.T) {
 			if f.Writable {
 				one += " writable"
 			}
-			if f.Writable && web.Copies[0].ReadOnly {
-				t.Errorf("%s: got %+v, want that changes are lost", tt.mount, web.Copies)
+			if slices.Contains(web.Job.ReadOnlyCopies(), f.Path) {
+				one += " hint"
 			}
 			all = append(all, one)
 		}
@@ -92,8 +96,8 @@ func TestWhatIsHandedOut(t *testing.T) {
 		if len(web.Mounts) == 1 {
 			got += "here"
 		}
-		if got != tt.want {
-			t.Errorf("%s %q: %s, want %s", tt.mount, tt.more, got, tt.want)
+		if got != tt.want || len(plan.Refused()) > 0 {
+			t.Errorf("%s %q: %s and the refusals %v, want %s", tt.mount, tt.more, got, plan.Refused(), tt.want)
 		}
 	}
 }
@@ -112,6 +116,9 @@ func TestMountLive(t *testing.T) {
 	}
 	if len(web.Trees)+len(web.Copies)+len(web.Job.Secrets)+len(plan.Values) > 0 || !slices.Equal(web.Job.Data(), []string{dir + "/data"}) {
 		t.Errorf("got %+v and the values %v, want no copies, and only data as data", web, plan.Values)
+	}
+	if got := web.Job.Labels[api.LabelReadOnlyCopies]; got != "" {
+		t.Errorf("got the read-only copies %q, want none", got)
 	}
 	if err := web.Job.Validate(); err != nil {
 		t.Error(err)

@@ -125,7 +125,8 @@ var keys = []key{
 	honoured("services.x-orch-proxy-protocol",
 		"container ports that receive client addresses through the PROXY protocol, such as `[25]`. See [networking](networking.md#client-ip-addresses)"),
 	honoured("services.x-orch-scratch",
-		"paths in the container whose data may be lost, such as caches. They do not pin the service to a node").becomes("scratch"),
+		"paths in the container whose data may be lost, such as caches. They do not pin the service to a node, "+
+			"and a copied file there stays writable").becomes("scratch"),
 	honoured("services.x-orch-schedule",
 		"when the service runs, as in a crontab: `0 3 * * *`. It is not started otherwise. See `orch help run`").
 		becomes("schedule"),

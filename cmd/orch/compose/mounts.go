@@ -59,8 +59,18 @@ func (p part) mounts() {
 	p.volumesFrom()
 	p.askForCopies(p.at(), p.Extensions[copiesKey])
 	p.refuseMountPoints()
-	p.job.Scratch = append(p.job.Scratch, p.extension("x-orch-scratch")...)
+	p.job.Scratch = append(p.job.Scratch, slices.DeleteFunc(p.extension(scratchKey), p.hasOnlyCopies)...)
 	p.warnOfOwnFiles()
+}
+
+const scratchKey = "x-orch-scratch"
+
+// hasOnlyCopies reports whether all that is mounted at or below a path in the container are copied files. A job's scratch paths are
+// for its volumes.
+func (p part) hasOnlyCopies(dir string) bool {
+	hasCopy := slices.ContainsFunc(p.job.Secrets, func(f api.SecretFile) bool { return inOneOf(f.Path, dir) })
+	hasVolume := slices.ContainsFunc(p.job.Volumes, func(v api.Volume) bool { return inOneOf(v.Target, dir) })
+	return hasCopy && !hasVolume
 }
 
 // onPartition sets what happens to the tasks of a node that is out of reach, if the file says it.

@@ -85,6 +85,11 @@ func (s *State) ordinaryExit(job *record.Job, attempt *record.Assignment, contai
 		spontaneous: !stopRequested,
 	}
 
+	hasCrashed := exit.spontaneous && exit.code != 0 && !container.Interrupted && !record.KilledForMemory(&container.Container)
+	if copies := job.SpecOfTask(attempt).ReadOnlyCopies(); hasCrashed && len(copies) > 0 {
+		exit.why = reason.New(reason.CopiesAreReadOnly, exit.why, strings.Join(copies, ", ")).String()
+	}
+
 	// An exit whose restart is pending was judged already, and without a lease the fence has stopped the task.
 	needsRestart := exit.code != 0 || alwaysRestarts(job)
 	usesAttempt := needsRestart && exit.spontaneous && !container.Interrupted && !attempt.OnRebalanceTrial()

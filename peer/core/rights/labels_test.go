@@ -27,6 +27,7 @@ var freeLabels = map[string]string{
 	"it is a detail of orch.pre-start.of":        `pre-start.stops pre-start.image`,
 	"it describes mounts, which are checked":     `like one-off`,
 	"it affects the job's own ports and domains": `expose guarded-paths former-auth-ports`,
+	"it only adds a hint to a message":           `read-only-copies`,
 	"it is not a label":                          `bash fish sock ignored refused`,
 
 	"nodes set it in the engine, and container_labels refuses the prefix": `files cluster job life slot epoch task node boot template_hash

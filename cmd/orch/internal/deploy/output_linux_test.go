@@ -33,7 +33,7 @@ services:
 		node, dir := h.Nodes[0].Name, t.TempDir()
 		writeIn(t, h.project, "a.conf", "a")
 		writeIn(t, h.project, "b.conf", "b")
-		notes := []string{"web runs only on", "Tasks use a copy of", "changes that a task makes to its copy"}
+		notes := []string{"web runs only on", "Tasks use a copy of"}
 		h.file(file, node, dir, 1, "")
 		h.want("deploy -o table", exit.Done, notes...)
 		h.wantMatch(`shop-migrate +one-shot +app:1 +0/1 .* complete`)
