@@ -104,8 +104,9 @@ func (s server) filesOf(spec api.Job) (DataFiles, bool) {
 
 	// The images start the server by default, and pass options on to it.
 	commands := commandsOf(spec)
-	isDefault := len(commands) == 0 || strings.HasPrefix(commands[0][0], "-")
-	if !isDefault && !slices.ContainsFunc(commands, s.isStartedBy) {
+	isDefault := len(commands) == 0 || strings.HasPrefix(commands[0][0], "-") && !onlyPrints(commands[0])
+	startsServer := func(words []string) bool { return s.isStartedBy(words, spec.Type) }
+	if !isDefault && !slices.ContainsFunc(commands, startsServer) {
 		return DataFiles{}, false
 	}
 
@@ -150,21 +151,24 @@ var (
 		"-U", "-u", "-h", "-d", "--username", "--user", "--host", "--dbname", "--reuid", "--regid", "gosu", "su-exec", "su",
 	}
 
+	// nameVariable matches the variables that have such a name as their value, as in PGHOST=postgres.
+	nameVariable = regexp.MustCompile(`^[A-Z_]*(HOST|USER|NAME|DB|DATABASE|PASSWORD|PWD)$`)
+
 	// otherProgram matches the clients and tools of the servers, and other programs whose arguments may name a server.
-	otherProgram = regexp.MustCompile(`^(pg_\w+|psql|pgbench|pgbouncer|(create|drop|vacuum)db|(mysql|maria|mongo)[\w-]*|chown|echo)$|` +
-		`(backup|dump|restore).*\.sh$`)
+	otherProgram = regexp.MustCompile(`^(pg_\w+|psql|pgbench|pgbouncer|(create|drop|vacuum)db|(mysql|maria|mongo)[\w-]*|` +
+		`chown|echo|cd|ls|cp|mv|rm|mkdir|find|tar|rsync|restic|nc|ping|getent)$|(backup|dump|restore).*\.sh$`)
 )
 
-// isStartedBy reports whether a command may start the server, as opposed to a client or a backup.
-func (s server) isStartedBy(words []string) bool {
+// isStartedBy reports whether a command of a job of that type may start the server, as opposed to a client or a backup.
+func (s server) isStartedBy(words []string, jobType api.JobType) bool {
 	for i, word := range words {
-		if i > 0 && slices.Contains(beforeName, words[i-1]) {
+		if i > 0 && (slices.Contains(beforeName, words[i-1]) || nameVariable.MatchString(words[i-1])) {
 			continue
 		}
 
 		name := path.Base(word)
 		if slices.Contains(s.programs, name) {
-			return true
+			return !onlyPrints(words[i:]) && (name != "pg_ctl" || slices.ContainsFunc(words[i:], isStartAction))
 		}
 
 		// The path of a directory, such as /var/lib/mysql, names no program.
@@ -173,12 +177,19 @@ func (s server) isStartedBy(words []string) bool {
 			return false
 		}
 
-		// A script that is given no other program usually prepares the start of the server.
+		// A service's script that is given no other program usually prepares the start of the server.
 		if strings.HasSuffix(name, ".sh") && (i == len(words)-1 || strings.HasPrefix(words[i+1], "-")) {
-			return true
+			return jobType != api.BatchJob
 		}
 	}
 	return false
+}
+
+func isStartAction(word string) bool { return word == "start" || word == "restart" }
+
+// onlyPrints reports whether the arguments make a server print a text and exit.
+func onlyPrints(words []string) bool {
+	return slices.Contains(words, "--version") || slices.Contains(words, "--help")
 }
 
 // Up to Postgres 17, the VOLUME of the images is one level below postgresHome.

@@ -30,6 +30,11 @@ func job(description string, command ...string) api.Job {
 	return spec
 }
 
+func asBatch(spec api.Job) api.Job {
+	spec.Type = api.BatchJob
+	return spec
+}
+
 func TestClassify(t *testing.T) {
 	scratch := job("web v:/d")
 	scratch.Scratch = []string{"/d"}
@@ -81,6 +86,9 @@ func TestDatabaseOfReplicas(t *testing.T) {
 		{job(postgres, "postgres", "-c", "fsync=off"), "db"},
 		{job(postgres, "sh", "-c", "chown postgres /x; exec gosu postgres postgres -D \"$PGDATA\""), "db"},
 		{job(postgres, "/init.sh"), "db"},
+		{job(postgres, "sh", "-c", "TZ=UTC postgres"), "db"},
+		{job(postgres, "sh", "-c", "pg_ctl -w start && sleep infinity"), "db"},
+		{asBatch(job(postgres)), "db"},
 		{job("example.com:5000/library/postgres@sha256:00 " + pgData), "db"},
 		{job("postgres:18 db:/var/lib/postgresql"), "db"},
 		{job("postgres PGDATA=/pg/data backups:/b db:/pg"), "db"},
@@ -98,6 +106,12 @@ func TestDatabaseOfReplicas(t *testing.T) {
 		{job(postgres, "sh", "-c", "while sleep 1; do pg_dump -Fc postgres > /b/x; done"), ""},
 		{job(postgres, "docker-entrypoint.sh", "sleep", "9"), ""},
 		{job(postgres, "/scripts/backup.sh"), ""},
+		{job(postgres, "sh", "-c", "while true; do PGHOST=postgres PGUSER=postgres pg_dump app; sleep 1d; done"), ""},
+		{job(postgres, "sh", "-c", "until nc -z postgres 5432; do sleep 1; done; mkdir -p /b/postgres; rsync -a . /b/postgres"), ""},
+		{job(postgres, "pg_ctl", "status"), ""},
+		{job(postgres, "postgres", "--version"), ""},
+		{job(postgres, "--help"), ""},
+		{asBatch(job(postgres, "/migrate.sh")), ""},
 		{job(postgres, "sh", "-c", "PGDATA=/var/lib/postgresql/data/$HOSTNAME exec postgres"), ""},
 		{job(postgres, "sh", "-c", "exec postgres -D $PGDATA/$HOSTNAME"), ""},
 		{job(postgres + " PGDATA=/tmp/pg"), ""},
