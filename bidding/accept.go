@@ -19,6 +19,8 @@ type SlotView struct {
 	SameJob bool
 	// Wanted reports whether the job wants the slot: it was neither stopped nor removed, and has that many slots.
 	Wanted bool
+	// Frozen reports whether the task must not be replaced while its node is unreachable.
+	Frozen bool
 	// LastSeq is the highest [Award.Seq] that the bidder had received for this slot from this boot of the
 	// auctioneer, as [LatestSeq.Note] returns it. It is 0 if there was none.
 	LastSeq uint64
@@ -177,7 +179,7 @@ func checkOtherNodes(slot AwardSlot, view SlotView, self api.NodeID) *api.Refusa
 
 	// The owner may have accepted the slot without the auctioneer's knowledge.
 	onUnreachableNode := view.servedByOther(self) && view.OwnerUnreachable
-	if view.Job.Frozen() && onUnreachableNode {
+	if view.Frozen && onUnreachableNode {
 		const format = "%s may still be running on %s, which is unreachable"
 		return refuseTemporarily(time.Second, CodeFrozen, format, taskName(view, slot), view.Owner.Short())
 	}

@@ -107,15 +107,15 @@ func TestConsider(t *testing.T) {
 
 		{name: "frozen, its owner is out of reach", change: func(s *situation) {
 			elsewhere(s)
-			s.st.Job.OnPartition, s.st.OwnerAlive, s.st.OwnerUnreachable = "freeze", false, true
+			s.st.Frozen, s.st.OwnerAlive, s.st.OwnerUnreachable = true, false, true
 		}, code: "frozen"},
 		{
 			name:   "frozen, its owner was removed",
-			change: func(s *situation) { elsewhere(s); s.st.Job.OnPartition, s.st.OwnerAlive = "freeze", false },
+			change: func(s *situation) { elsewhere(s); s.st.Frozen, s.st.OwnerAlive = true, false },
 			want:   bidding.Verdict{Accept: true},
 		},
 		{
-			name: "frozen, its owner moves it", change: func(s *situation) { elsewhere(s); s.st.Job.OnPartition = "freeze" },
+			name: "frozen, its owner moves it", change: func(s *situation) { elsewhere(s); s.st.Frozen = true },
 			want: bidding.Verdict{Accept: true},
 		},
 		{

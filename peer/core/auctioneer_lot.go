@@ -119,7 +119,7 @@ func (au *Auctioneer) emptyLot(w *world.World, job *record.Job, auction action.A
 		AuctioneerName: au.cfg.Name,
 		Boot:           au.cfg.Boot,
 		StopFirst:      job.Spec.StopFirst(),
-		Frozen:         job.Spec.Frozen() || job.Lifecycle().AtMostOnce,
+		Frozen:         w.IsFrozen(job, 0) || job.Lifecycle().AtMostOnce,
 		Seed:           world.Rendezvous(call.Auction, au.cfg.ID),
 	}
 	if record.IsExclusive(job.Spec) {

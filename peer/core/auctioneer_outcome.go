@@ -107,7 +107,8 @@ func (au *Auctioneer) isServed(assignment *record.Assignment, owner *world.Node)
 		return true
 	}
 
-	// For a job that freezes during partitions, an unreachable member is assumed to be still running the task.
-	job := au.index.Job(assignment.Key.Job)
-	return job != nil && job.Spec.Frozen() && owner.IsMember()
+	// An unreachable member is assumed to be still running a frozen task.
+	key := assignment.Key
+	job := au.index.Job(key.Job)
+	return job != nil && owner.IsMember() && record.IsFrozen(&job.Spec, key.Slot, au.index.VolumesNamed, au.index.Pins[key.PinKey()])
 }

@@ -86,7 +86,7 @@ func (au *Auctioneer) retireUncertainEpochs(auction action.Auction, result biddi
 // retryUnplaced schedules another auction for each task that no node accepted.
 func (au *Auctioneer) retryUnplaced(auction action.Auction, auctionID string, result bidding.Result, now time.Time) {
 	job := au.index.Job(auction.Job)
-	waitsForUnreachable := job != nil && job.Spec.Frozen()
+	waitsForUnreachable := job != nil && au.view(now).IsFrozen(job, 0)
 
 	unanswered := map[int]bool{}
 	for _, award := range result.Unanswered {

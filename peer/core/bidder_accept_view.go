@@ -22,6 +22,7 @@ func (bd *Bidder) slotView(w *world.World, job *record.Job, key record.SlotKey, 
 		// If the job's latest record is unreadable, the index holds an older version.
 		view.SameJob = job.Stamp.Compare(jobRecord.Stamp) == 0 && bd.index.CanRead(key.Job)
 		view.Wanted = matchesIncarnation(job, key) && w.WantsSlot(job, key.Slot)
+		view.Frozen = w.IsFrozen(job, key.Slot)
 		view.NotPrepared = bd.prefetcher.pullRefusal(job, w.Now)
 	}
 
@@ -65,7 +66,7 @@ func (bd *Bidder) addAssignmentToView(
 
 	// A task that is stuck on a node that only gossip reaches would never report its outcome, so it is placed elsewhere.
 	unchangedFor := w.Now.Sub(bd.index.ChangedAt(assignment.Key))
-	stuck := owner.GossipOnly && job != nil && assignment.Stuck(job.Spec, unchangedFor)
+	stuck := owner.GossipOnly && job != nil && !view.Frozen && assignment.Stuck(job.Spec, unchangedFor)
 	fencedOut := job != nil && w.IsFencedOut(job, assignment)
 	view.OwnerAlive = !stuck && !fencedOut
 }

@@ -32,7 +32,7 @@ func (t *Tasks) pathsToPin(key record.SlotKey, epoch uint64) ([]string, error) {
 	if !t.table.ownsAttempt(assignment, epoch) || !matchesIncarnation(job, key) {
 		return nil, nil
 	}
-	return reconcile.PathsToPin(job, assignment, t.index.Pins[key.PinKey()], t.cfg.ID)
+	return reconcile.PathsToPin(job, assignment, t.index.Pins[key.PinKey()], t.index.VolumesNamed, t.cfg.ID)
 }
 
 // pinRecord builds the record that ties a task to this node because of its data. The record must be on

@@ -192,7 +192,7 @@ func (b *blockedWork) addTask(w *world.World, job *record.Job, slot record.SlotK
 	switch {
 	case dataUnreachable && status.FailsOver(w, job, slot):
 		b.failOver++
-	case dataUnreachable || job.Spec.Frozen() || job.MustNotRepeat(w.AssignmentOf(slot)):
+	case dataUnreachable || w.IsFrozen(job, slot.Slot) || job.MustNotRepeat(w.AssignmentOf(slot)):
 		b.pinned++
 	case w.WhyNoTakeover(job, slot) != nil:
 		b.waiting++

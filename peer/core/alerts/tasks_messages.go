@@ -177,7 +177,7 @@ func describeOutlook(w *world.World, job *record.Job, slot record.SlotKey) *reas
 		return reason.New(reason.StaysWithData)
 	}
 
-	if job.Spec.Frozen() {
+	if w.IsFrozen(job, slot.Slot) {
 		return reason.New(reason.StaysFrozen)
 	}
 	if why := w.WhyNoTakeover(job, slot); why != nil {

@@ -46,7 +46,7 @@ func (f *forecast) decideSpecialCases(t *displacedTask) {
 		t.setOutcome(api.FateEnds, lacksNothing, reason.New(reason.LossAtMostOnce))
 	case oldInstanceSurvives:
 		t.setOutcome(api.FateUnknown, lacksNothing, reason.New(reason.LossReplaced, f.NameOf(earlier.Node)))
-	case t.job.Spec.Frozen():
+	case f.IsFrozen(t.job, t.Key.Slot):
 		t.setOutcome(api.FateDown, api.LackNode, reason.New(reason.LossFrozen, f.NameOf(f.lost.ID)))
 	}
 }

@@ -20,7 +20,7 @@ func (s *State) recordDataLocation(key record.SlotKey, attempt *record.Assignmen
 
 	job := s.Jobs.Get(key.Job)
 	pin := s.Pins(key.PinKey())
-	pathsToPin, err := PathsToPin(job, attempt, pin, s.Self)
+	pathsToPin, err := PathsToPin(job, attempt, pin, s.Volumes, s.Self)
 	if err != nil {
 		return nil // if another node has the data, the coordinator moves the task
 	}
@@ -62,12 +62,14 @@ func (s *State) lacksDriver(volume *record.Volume) bool {
 // the node with its data, and may be nil.
 //
 // The result is nil if the pin is up to date. The error is an [action.ElsewhereError] if another node has the data.
-func PathsToPin(job *record.Job, attempt *record.Assignment, pin *record.Pin, self api.NodeID) ([]string, error) {
+func PathsToPin(
+	job *record.Job, attempt *record.Assignment, pin *record.Pin, volumes record.VolumeLookup, self api.NodeID,
+) ([]string, error) {
 	// A pin lists the host directories that the task writes to, and the volumes that allow only one writer.
 	spec := job.SpecOfTask(attempt)
 	slot := attempt.Key.Slot
 	directories := spec.Data()
-	paths := slices.Concat(directories, record.FencedVolumes(spec, slot), pin.MigratedDirs(spec, slot, self))
+	paths := slices.Concat(directories, record.FencedVolumes(spec, slot, volumes), pin.MigratedDirs(spec, slot, self))
 	if len(paths) == 0 || job.Lifecycle().Global {
 		return nil, nil
 	}

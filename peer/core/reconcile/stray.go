@@ -145,7 +145,7 @@ func (s *State) isReplacementReady(job *record.Job, attempt *record.Assignment) 
 	}
 
 	// A frozen task counts even while its node is unreachable.
-	return s.Trusted(attempt.Owner()) || job.Spec.Frozen()
+	return s.Trusted(attempt.Owner()) || record.IsFrozen(&job.Spec, attempt.Key.Slot, s.Volumes, nil)
 }
 
 // isNoBetterThan reports whether an old container has never been healthy, and a move has started the same version

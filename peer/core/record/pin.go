@@ -128,22 +128,6 @@ func PinMid(k SlotKey, epoch uint64) string { return fmt.Sprintf("%016x.%014x", 
 // removed job with the same name.
 func (p *Pin) IsCurrentFor(k SlotKey) bool { return p.Stamp.Mid >= PinMid(k, 0) }
 
-// FencedVolumes lists the slot's named volumes that must never have two writers. These are the writable volumes of a job with
-// on_partition "freeze".
-//
-// While the job exists, the slot's assignment prevents a second writer. If the job is removed and recreated, the assignment is gone, but
-// the old container may still be running under a dead or unreachable agent. The slot's [Pin], which outlives the job, therefore lists
-// these volumes too. Only the pinned node may start the new task, until it reports that the old container is gone.
-func FencedVolumes(spec *api.Job, slot int) (names []string) {
-	if !spec.Frozen() || LifecycleOf(spec).Global {
-		return nil
-	}
-	for _, v := range spec.WrittenVolumes() {
-		names = append(names, v.For(slot).Source)
-	}
-	return names
-}
-
 // IsPath reports whether an entry of Pin.Sources is a host path, and not the name of a volume.
 func IsPath(source string) bool { return strings.HasPrefix(source, "/") }
 

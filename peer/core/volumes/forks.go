@@ -73,5 +73,5 @@ func isFrozenOn(w *world.World, key record.SlotKey, volume string, node api.Node
 	if task == nil || task.Owner() != node || task.State.Final() {
 		return false
 	}
-	return slices.Contains(record.FencedVolumes(&w.Job(key.Job).Spec, key.Slot), volume)
+	return slices.Contains(record.FencedVolumes(&w.Job(key.Job).Spec, key.Slot, w.Volumes), volume)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
+	"github.com/exitae337/orchestergo/peer/core/sharing"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -158,7 +159,8 @@ func (w Write) networkVolume() []api.Warning {
 
 // MayRunTwice reports whether the job is a service whose only task writes to a volume, and is replaced while its node is unreachable.
 func MayRunTwice(job api.Job) bool {
-	return job.Type == api.ServiceJob && job.Replicas == 1 && !job.Frozen() && len(job.WrittenVolumes()) > 0
+	_, isServer := sharing.DatabaseOf(job) // which is frozen on a network volume
+	return job.Type == api.ServiceJob && job.Replicas == 1 && !job.Frozen() && !isServer && len(job.WrittenVolumes()) > 0
 }
 
 // NetworkVolume warns if a job for which [MayRunTwice] is true writes to a network volume, such as NFS.

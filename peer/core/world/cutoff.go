@@ -80,7 +80,7 @@ func (w *World) IsFencedOut(job *record.Job, task *record.Assignment) bool {
 	for _, primary := range w.leasedVolumesIfCutOff(job, task) {
 		wasVotedIn := primary.Failover != nil && primary.Failover.VotesInFavor > 0
 		if wasVotedIn && primary.Key.Engine != w.Node(task.Owner()).Engine() {
-			return !job.Spec.Frozen()
+			return !w.IsFrozen(job, task.Key.Slot)
 		}
 	}
 	return false

@@ -155,11 +155,11 @@ func (w *World) ActivePin(job *record.Job, key record.SlotKey) *record.Pin {
 	return pin
 }
 
-// FencingPin prevents a second writer after a job with on_partition "freeze" is removed and recreated. If a task of the
+// FencingPin prevents a second writer after a job with frozen tasks is removed and recreated. If a task of the
 // removed job may still be writing to the slot's volumes, it returns the record of that task's node (the pin). Only
 // that node may start the new task. Otherwise it returns nil.
 func (w *World) FencingPin(job *record.Job, key record.SlotKey) *record.Pin {
-	if w.PinRecord == nil || !job.Spec.Frozen() {
+	if w.PinRecord == nil {
 		return nil
 	}
 
@@ -175,7 +175,7 @@ func (w *World) FencingPin(job *record.Job, key record.SlotKey) *record.Pin {
 	}
 
 	// The old task is a danger only if it uses one of the new task's volumes.
-	for _, name := range record.FencedVolumes(&job.Spec, key.Slot) {
+	for _, name := range record.FencedVolumes(&job.Spec, key.Slot, w.Volumes) {
 		if slices.Contains(pin.Sources, name) {
 			return pin
 		}

@@ -50,8 +50,8 @@ func (w *World) Condition(job *record.Job, key record.SlotKey) Condition {
 		return WillNotRun
 	}
 
-	// With on_partition "freeze", sync with the owner first. It may know of a newer task on an unreachable node.
-	if job.Spec.Frozen() && w.Node(task.Owner()).Unsynced {
+	// For a frozen task, sync with the owner first. It may know of a newer task on an unreachable node.
+	if w.Node(task.Owner()).Unsynced && w.IsFrozen(job, key.Slot) {
 		return Undecided
 	}
 
@@ -92,9 +92,9 @@ func conditionOfActive(w *World, job *record.Job, key record.SlotKey, task *reco
 	}
 
 	// A task is stuck if it is not running after twice the start timeout plus the restart delay.
-	// Stuck exempts frozen slots, because their task may be running without other nodes knowing.
+	// A frozen task is exempt, because it may be running without other nodes knowing.
 	unchangedFor := w.Now.Sub(w.SlotChangedAt(key))
-	if task.Stuck(job.Spec, unchangedFor) {
+	if task.Stuck(job.Spec, unchangedFor) && !w.IsFrozen(job, key.Slot) {
 		return Unserved
 	}
 	return Served
@@ -107,8 +107,8 @@ func conditionWithOwnerGone(w *World, job *record.Job, task *record.Assignment, 
 		return Unserved
 	}
 
-	// The owner may only be cut off. With on_partition "freeze", the slot waits until the owner leaves or is removed.
-	if job.Spec.Frozen() && owner.IsMember() {
+	// The owner may only be cut off. A frozen task waits until the owner leaves or is removed.
+	if w.IsFrozen(job, task.Key.Slot) && owner.IsMember() {
 		return Undecided
 	}
 
@@ -226,7 +226,7 @@ func (w *World) conditionAtMostOnce(job *record.Job, task *record.Assignment) Co
 // mayStopWaiting reports whether a task on an unreachable node may be replaced before the usual timeout, because its
 // volume has already failed over to another node.
 func (w *World) mayStopWaiting(job *record.Job, task *record.Assignment) bool {
-	if job.Spec.Frozen() {
+	if w.IsFrozen(job, task.Key.Slot) {
 		return false // the task may still be running on the owner
 	}
 
@@ -441,7 +441,7 @@ func (w *World) MayReclaim(job *record.Job, superseded *record.Assignment) bool 
 // movesOnlyExplicitly reports whether only a user or a failover can move the slot off an unreachable node.
 // That is true of a slot that runs at most once, is frozen, or has local data.
 func movesOnlyExplicitly(w *World, job *record.Job, key record.SlotKey) bool {
-	if job.Lifecycle().AtMostOnce || job.Spec.Frozen() {
+	if job.Lifecycle().AtMostOnce || w.IsFrozen(job, key.Slot) {
 		return true
 	}
 	return !w.hasOnlyNetworkStorage(job, key) || w.BoundNodes(job, key) != nil
@@ -458,21 +458,28 @@ func (w *World) hasOnlyNetworkStorage(job *record.Job, key record.SlotKey) bool 
 	}
 
 	for _, name := range job.Spec.BindingVolumes(key.Slot) {
-		if !isOnNetworkStorage(w.Volumes(name)) {
+		if !record.AreOnNetwork(w.Volumes(name)) {
 			return false
 		}
 	}
 	return true
 }
 
-// isOnNetworkStorage reports whether a volume has records, and all of them mark it as shared between nodes.
-func isOnNetworkStorage(records []*record.Volume) bool {
-	for _, volume := range records {
-		if !volume.OnNetworkStorage {
-			return false
-		}
+// IsFrozen reports whether a slot's task is not replaced while its node is unreachable; see [record.IsFrozen].
+func (w *World) IsFrozen(job *record.Job, slot int) bool {
+	return record.IsFrozen(&job.Spec, slot, w.Volumes, w.pinOf(job.Slot(slot)))
+}
+
+// IsOnNetwork reports whether a mount of the slot's task is known to be on network storage.
+func (w *World) IsOnNetwork(spec *api.Job, key record.SlotKey, mount api.Volume) bool {
+	return record.IsOnNetwork(spec, mount, w.Volumes, w.pinOf(key))
+}
+
+func (w *World) pinOf(key record.SlotKey) *record.Pin {
+	if w.PinRecord == nil {
+		return nil
 	}
-	return len(records) > 0
+	return w.PinRecord(key.PinKey())
 }
 
 // AwaitsDisk reports whether the node owns the slot and is waiting for the file system with the slot's data to be

@@ -163,7 +163,7 @@ type gateFacts interface {
 // only one writer.
 func (g gate) volumes() []string {
 	names := g.job.Spec.BindingVolumes(g.slot.Slot)
-	for _, name := range record.FencedVolumes(&g.job.Spec, g.slot.Slot) {
+	for _, name := range record.FencedVolumes(&g.job.Spec, g.slot.Slot, g.volumeRecords) {
 		if !slices.Contains(names, name) {
 			names = append(names, name)
 		}
