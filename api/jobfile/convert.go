@@ -65,6 +65,9 @@ func appendJSON(out []byte, e entry, t reflect.Type) (_ []byte, err error) {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
+	if e.name == "mode" && t.Kind() == reflect.Int && isAmbiguousMode(e) {
+		return nil, fault(e.value, "mode: write file permissions in octal with a leading zero, such as 0444")
+	}
 	if e.value.Kind == yaml.ScalarNode {
 		return append(out, scalar(e, t)...), nil
 	}
@@ -108,6 +111,15 @@ func innerType(t reflect.Type, name string) reflect.Type {
 		}
 	}
 	return reflect.TypeFor[string]()
+}
+
+var octalNumber = regexp.MustCompile(`^0o?[0-7]*$`)
+
+// isAmbiguousMode reports whether e has a number that YAML does not read as octal, such as 444. A name in double quotes is exempt: it
+// marks JSON within a YAML file, and JSON has only decimal numbers.
+func isAmbiguousMode(e entry) bool {
+	isNumber := e.value.Tag == "!!int" || e.value.Tag == "!!float"
+	return isNumber && !octalNumber.MatchString(e.value.Value) && e.key.Style != yaml.DoubleQuotedStyle
 }
 
 var leadingZeros = regexp.MustCompile(`^(-?)0+(\d)`)

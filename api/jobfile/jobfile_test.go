@@ -19,7 +19,9 @@ func TestParse(t *testing.T) {
 
 		"command: [sleep, 1e3, true]":             `{"command":["sleep","1e3","true"]}`,
 		"replicas: &n 010\nuser: *n":              `{"replicas":10,"user":"010"}`,
-		"secrets: [{mode: 0400}, {mode: 256}]":    `{"secrets":[{"mode":256},{"mode":256}]}`,
+		"secrets: [{mode: 0400}, {mode: 0o400}]":  `{"secrets":[{"mode":256},{"mode":256}]}`,
+		"---\n{\"secrets\": [{\"mode\": 256}]}":   `{"secrets":[{"mode":256}]}`,
+		"env: {mode: 444}":                        `{"env":{"mode":"444"}}`,
 		"limits: {cpus: .5, memory: 1g}":          `{"limits":{"cpus":0.5,"memory":"1g"}}`,
 		"read_only: True\nports:\nuser: ''":       `{"read_only":true,"ports":null,"user":""}`,
 		"# a job\n---\nname: web\n---\n":          `{"name":"web"}`,
@@ -49,6 +51,8 @@ func TestErrors(t *testing.T) {
 
 	for text, want := range map[string]string{
 		"name: a\nimge: b":                  "line 2: imge: is not a known field; did you mean image?",
+		"secrets:\n- mode: 444":             "line 2: mode: write file permissions in octal",
+		"secrets:\n- mode: 0448":            "line 2: mode: write file permissions in octal",
 		"count: 2":                          "did you mean replicas?",
 		"environment: {A: b}":               "did you mean env?",
 		"x-orch-copies: 1":                  "line 1: x-orch-copies: is not a known field",
