@@ -154,7 +154,7 @@ func (f *fleet) actOnNamedCluster(t *testing.T) {
 
 // backUpCutOff makes backups through a node that has missed a secret, with the programs of this build and of the latest release there.
 func (f *fleet) backUpCutOff(t *testing.T) {
-	const warning = "warning: this node cannot reach 2 of the 3 nodes"
+	const warning = "this node cannot reach 2 of the 3 nodes"
 	through := func(node string) string { return "ORCH_API=ssh://root@" + node + " orch cluster backup nightly.orch" }
 	others := f.first.Addr + "," + f.second.Addr
 	f.third.Must(t, "iptables -I INPUT -s "+others+" -j DROP && iptables -I OUTPUT -d "+others+" -j DROP")
@@ -165,8 +165,11 @@ func (f *fleet) backUpCutOff(t *testing.T) {
 	}
 	want := f.laptop.Must(t, "cksum nightly.orch")
 
-	exitsWith(t, f.third, "orch cluster backup local.orch", 0, warning)
-	exitsWith(t, f.laptop, through("third"), 4, warning, "secret late", "--force")
+	exitsWith(t, f.third, "orch cluster backup local.orch", 4, warning, "--force")
+	exitsWith(t, f.third, "orch cluster backup local.orch --force", 0, warning)
+	exitsWith(t, f.laptop, through("third"), 4, warning, "--force")
+	exitsWith(t, f.laptop, through("third")+".new --force", 0, warning, "0 secrets")
+	exitsWith(t, f.laptop, "ORCH_API=ssh://root@third,ssh://root@first orch cluster backup next.orch", 0, warning, "1 secret")
 	f.third.Copy(t, releasetest.Latest.Binary(t), "/usr/local/bin/orch")
 	exitsWith(t, f.laptop, through("third"), 4, warning, "secret late")
 	exitsWith(t, f.laptop, "cksum nightly.orch", 0, want)

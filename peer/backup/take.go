@@ -31,7 +31,7 @@ func Take(ctx context.Context, path, release string, now time.Time) (b *Backup, 
 	recs, meta, err := replica.ReadStore(ctx, filepath.Join(path, identity.Table))
 	switch {
 	case errors.Is(err, replica.ErrBusy):
-		return nil, synced, fmt.Errorf("%w: stop the agent during the backup; its tasks keep running", err)
+		return nil, synced, fmt.Errorf("%w: stop the agent, and back up with --force; its tasks keep running", err)
 	case errors.Is(err, replica.ErrCorrupt), errors.Is(err, fs.ErrNotExist):
 		return nil, synced, fmt.Errorf("the cluster state on this node is lost (%w): create the backup on another node", err)
 	case err != nil:

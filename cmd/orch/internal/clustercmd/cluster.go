@@ -75,8 +75,11 @@ func newBackupCommand(env *console.Env) *cobra.Command {
 		Use:   "backup FILE",
 		Short: "Save the jobs, secrets and key of the cluster in one file",
 		Long: `Save the cluster's jobs, secrets and key to a file that only you can read. Use - for standard
-output. Run the command as root on any node, even if its agent is stopped, or remotely with
-ORCH_API=ssh://HOST.
+output. Run the command as root on any node, or remotely with ORCH_API=ssh://HOST.
+
+A node refuses if it may have missed changes, because it sees no majority, has not synced lately,
+or its agent is stopped while the cluster has other nodes. On the last surviving node, use --force
+with a new FILE.
 
 The command verifies the backup and lists what it does not include: volumes, host directories,
 and images that are not in a registry. An existing FILE is replaced only after verification, and
@@ -98,7 +101,7 @@ Anyone with an unencrypted backup can read all secrets and join the cluster.`,
 				return err
 			}
 			env.AcceptOldServers()
-			b, err := takeBackup(env, cmd, f.dataDir)
+			b, err := takeBackup(env, cmd, f.dataDir, force)
 			if err == nil {
 				b, err = saveBackup(env, args[0], b, passphrase, force)
 			}
@@ -117,7 +120,7 @@ Anyone with an unencrypted backup can read all secrets and join the cluster.`,
 			return nil
 		},
 	}, "encrypt the backup")
-	cmd.Flags().BoolVar(&force, "force", false, "replace FILE even if it has changes that the node has missed")
+	cmd.Flags().BoolVar(&force, "force", false, "back up even if the node may have missed changes, and replace a newer FILE")
 	return cmd
 }
 

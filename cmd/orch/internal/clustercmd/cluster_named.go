@@ -33,7 +33,7 @@ func meantCluster(env *console.Env, cmd *cobra.Command) (console.Target, error) 
 }
 
 // tryInTurn calls try for each address of the cluster that the user means, until it succeeds. It passes over an address that cannot
-// be reached, and one that is of use only on a node.
+// be reached, one that is of use only on a node, and a node whose state may be out of date.
 func tryInTurn(env *console.Env, cmd *cobra.Command, try func(t console.Target, address string) error) error {
 	t, err := meantCluster(env, cmd)
 	if err != nil {
@@ -42,7 +42,7 @@ func tryInTurn(env *console.Env, cmd *cobra.Command, try func(t console.Target, 
 	addresses := t.Addresses
 	for i, address := range addresses {
 		err := try(t, address)
-		canGoOn := exit.Code(err) == exit.Unreachable || errors.Is(err, errNoNode)
+		canGoOn := exit.Code(err) == exit.Unreachable || errors.Is(err, errNoNode) || api.CodeOf(err) == api.Stale
 		if !canGoOn || i == len(addresses)-1 {
 			return err
 		}

@@ -34,6 +34,11 @@ func NewShell(t Target) *Shell {
 // Output is what a script has printed.
 type Output struct{ Stdout, Stderr []byte }
 
+// ExitStatus is the error of a script that has failed. It holds the status in decimal.
+type ExitStatus string
+
+func (s ExitStatus) Error() string { return "exit status " + string(s) }
+
 // Run runs script with stdin, and returns its output, also if it fails. The error wraps [ErrConnection], or has the last lines of the
 // script's standard error. Every user of the machine can see the script, so secrets go by stdin. When ctx ends, the connection does;
 // the script may go on.
@@ -49,7 +54,7 @@ func (s *Shell) Run(ctx context.Context, script string, stdin []byte) (Output, e
 		return out, s.lose(ctx)
 	}
 	if status != "0" {
-		return out, withLastLines(errors.New("exit status "+status), string(out.Stderr))
+		return out, withLastLines(ExitStatus(status), string(out.Stderr))
 	}
 	return out, nil
 }
