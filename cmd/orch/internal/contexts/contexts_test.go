@@ -55,6 +55,13 @@ func TestInstallAndUninstall(t *testing.T) {
 	want("all machines of a cluster are installed anew", "fallback one; mine root@e root@f; one root@a root@d")
 	s.Uninstall(machines("root@a root@d")...)
 	want("that cluster ends", "fallback ; mine root@e root@f")
+
+	s.Fallback = "mine"
+	s.Install(contexts.Installation{Cluster: "F", Name: "e", Members: machines("root@e"), Joined: machines("root@g"), Succeeds: "mine"})
+	want("a cluster is restored on a surviving machine", "fallback e; e root@e root@g; mine root@f")
+	s.RemoveNode("g")
+	s.RemoveNode("f")
+	want("nodes are removed, but no context", "fallback e; e root@e; mine root@f")
 }
 
 func add(t *testing.T, f contexts.File, name string) {

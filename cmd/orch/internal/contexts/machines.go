@@ -19,6 +19,9 @@ type Installation struct {
 	Name    string    // for a new context
 	Members []Machine // those that were in it before, or have begun it
 	Joined  []Machine
+	// Succeeds names a context that loses machines to the cluster, and whose own cluster does not respond, as after a restore. If that
+	// context is the default, the new one takes its place.
+	Succeeds string
 }
 
 // Install notes the machines of a cluster in its context, which it makes if there is none, and returns the name of that. The first
@@ -46,12 +49,18 @@ func (s *Set) Install(in Installation) (name string, removed []string) {
 		}
 		s.Add(Context{Name: name, Cluster: in.Cluster})
 	}
-	if slices.Contains(removed, chosen) { // commands go on reaching those machines
+
+	// Commands keep reaching the machines of a default context that is of no more use.
+	isReplaced := func(other string) bool {
+		return other != "" && (other == in.Succeeds || slices.Contains(removed, other))
+	}
+	if isReplaced(chosen) {
 		s.Chosen = name
 	}
-	if slices.Contains(removed, fallback) {
+	if isReplaced(fallback) {
 		s.Fallback = name
 	}
+
 	own, _ = s.Get(name) // it was found or added above
 	for _, m := range machines {
 		own.add(m)
@@ -62,6 +71,19 @@ func (s *Set) Install(in Installation) (name string, removed []string) {
 // Uninstall takes machines out of all contexts. It removes the contexts that have no address then, and returns their names.
 func (s *Set) Uninstall(machines ...Machine) (removed []string) {
 	return s.drop(machines, func(Context) bool { return true })
+}
+
+// RemoveNode takes the machine of a node out of all contexts that have another address, and reports whether that changed any.
+func (s *Set) RemoveNode(id api.NodeID) (changed bool) {
+	machine := Machine{Node: id}
+	for i := range s.Contexts {
+		c := &s.Contexts[i]
+		if c.Has(machine) && len(c.AddressesWithout([]Machine{machine})) > 0 {
+			c.remove(machine)
+			changed = true
+		}
+	}
+	return changed
 }
 
 // drop is like Uninstall for the contexts that from selects.
@@ -92,6 +114,13 @@ func (c Context) isAt(address string, m Machine) bool {
 // Has reports whether m is at one of the addresses of c.
 func (c Context) Has(m Machine) bool {
 	return slices.ContainsFunc(c.Addresses, func(address string) bool { return c.isAt(address, m) })
+}
+
+// AddressesWithout returns the addresses of c at which none of the machines is.
+func (c Context) AddressesWithout(machines []Machine) []string {
+	return slices.DeleteFunc(slices.Clone(c.Addresses), func(address string) bool {
+		return slices.ContainsFunc(machines, func(m Machine) bool { return c.isAt(address, m) })
+	})
 }
 
 // add gives c the address of m, in the place of an earlier one of that node: the latest login is known to work.

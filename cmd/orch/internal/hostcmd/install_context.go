@@ -9,7 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/contexts"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/machine"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/ssh"
 )
@@ -77,6 +79,8 @@ func (c *installCommand) storeContext(ctx context.Context) (name string, err err
 			in.Members = append(in.Members, m.ForContext())
 		}
 	}
+	in.Succeeds = c.abandonedContext(ctx, in)
+
 	var removed []string
 	err = c.env.Contexts().Edit(func(s *contexts.Set) error {
 		name, removed = s.Install(in)
@@ -89,4 +93,33 @@ func (c *installCommand) storeContext(ctx context.Context) (name string, err err
 		c.log.Notef("Removed context %q, because its hosts now belong to this cluster", other)
 	}
 	return name, nil
+}
+
+// abandonedContext returns the name of the default context if it loses hosts to the installed cluster, and none of its other hosts
+// responds. Otherwise it returns "".
+func (c *installCommand) abandonedContext(ctx context.Context, in contexts.Installation) string {
+	current, _ := cli.FindTarget(c.env, &cobra.Command{}) // a damaged file is reported when it is edited
+	if current.Context == nil || current.IsCluster(in.Cluster) {
+		return ""
+	}
+
+	others := current.Context.AddressesWithout(slices.Concat(in.Members, in.Joined))
+	if len(others) == 0 || len(others) == len(current.Addresses) {
+		return ""
+	}
+
+	current.Addresses = others
+	c.log.Notef("Checking whether the other hosts of context %q respond", current.Context.Name)
+	client, err := current.Dial(c.env)
+	if err != nil {
+		return ""
+	}
+	defer client.Close()
+
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+	if _, err := client.Version(ctx); exit.Code(err) != exit.Unreachable {
+		return ""
+	}
+	return current.Context.Name
 }
