@@ -71,6 +71,8 @@ const (
 	DomainTaken      Code = "domain_taken"       // the domain belongs to another project
 	GuardLost        Code = "guard_lost"         // the write would leave a protected path without any access rule
 	ReceiverNotFound Code = "receiver_not_found" // the notification receiver does not exist
+	SecondWriter     Code = "second_writer"      // removing the node could give a volume a second writer
+	SecretExists     Code = "secret_exists"      // the secret already exists with a different value
 )
 
 // Codes of the refusals that [WriteOptions.Accept] overrides. Each is also the code of the warning that the write then returns.

@@ -118,6 +118,11 @@ func (n Node) CheckRemovable() error {
 		WithHint("for an unreachable node with the same name, use its short ID; to list IDs, run: orch nodes")
 }
 
+// NodeRemoval holds the options for removing a node.
+type NodeRemoval struct {
+	Force bool // remove the node even if a volume could get a second writer
+}
+
 // Draining holds the options for draining a node.
 type Draining struct {
 	// Timeout is how long to wait for tasks to move to other nodes. Any remaining tasks are then stopped, and stay pending until a node has

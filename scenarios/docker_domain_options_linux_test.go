@@ -71,7 +71,7 @@ func TestDockerDomainOptions(t *testing.T) {
 	setPassword := func(password string) {
 		hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.MinCost)
 		must(t, err)
-		a.must("orch secret create users -", "admin:"+string(hash))
+		a.must("orch secret set users -", "admin:"+string(hash))
 	}
 
 	a.must("orch secret create users -", "admin:not hashed")
@@ -115,7 +115,7 @@ func TestDockerDomainOptions(t *testing.T) {
 	gets("-u admin:first https://web.lan/admin", "got http /admin ")
 	setPassword("second")
 	gets("-u admin:first https://web.lan/admin", "^HTTP/2 401")
-	says(t, "a bad value", a.types(ctx, "orch secret create users -", "admin:third").stderr, "was not changed")
+	says(t, "a bad value", a.types(ctx, "orch secret set users -", "admin:third").stderr, "was not changed")
 	gets("-u admin:second https://web.lan/admin", "got http /admin ")
 	a.prints(ctx, "orch status -o name || true", 0, "domain_locked")
 

@@ -75,7 +75,7 @@ func (f *fleet) replaceLostVolume(t *testing.T) {
 		docker commit -c 'ENTRYPOINT ["/tiny", "count", "/data/runs", "cat", "/data/mended", "exit", "0"]' $(docker create tiny) restic/restic`)
 	m.Await(t, "orch nodes", `second .* unreachable`)
 	const create = "orch volume create pgdata --node first"
-	m.Must(t, adviceIn(t, exitsWith(t, m, create, 4), `orch node rm \w+`))
+	m.Must(t, adviceIn(t, exitsWith(t, m, create, 4), `orch node rm \w+`)+" --yes")
 	m.Must(t, adviceIn(t, exitsWith(t, m, create, 4, "first has old data"), `orch volume rm \w+ --node \w+`))
 	m.Await(t, "! "+create+" 2>&1", "pg would start empty") // once the old data are deleted
 	exitsWith(t, m, awaitHint(t, m, tasksOfPG, beginRestore), 0, "created empty")

@@ -35,7 +35,8 @@ var whoMay = map[access]string{
 
 	{own: true, privileged: true}: `
 		lockProject beginRelease endRelease rollBackJob rollBackProject
-		removeJob scaleJob stopJob restartJob restartTask removeVolume verifyVolume setSecret sendValue removeSecret`,
+		removeJob scaleJob stopJob restartJob restartTask removeVolume verifyVolume
+		createSecret setSecret sendValue removeSecret`,
 
 	{own: true}: `moveTask execInTask attachTask forwardPort`,
 

@@ -132,6 +132,7 @@ func calls(ctx context.Context, svc api.Service) []call {
 		{"nodes", []api.Node{oneNode()}, func() (any, error) { return svc.Nodes(ctx) }},
 		{"node n1", oneNode(), func() (any, error) { return svc.Node(ctx, "n1") }},
 		{"removenode n2", oneNode(), func() (any, error) { return svc.RemoveNode(ctx, "n2") }},
+		{"removenode n2 force", oneNode(), func() (any, error) { return svc.RemoveNodeWith(ctx, "n2", api.NodeRemoval{Force: true}) }},
 		{"drainnode n1 {}", oneNode(), func() (any, error) { return svc.DrainNode(ctx, "n1", api.Draining{}) }},
 		{`drainnode n1 {"timeout":"1h0m0s"}`, oneNode(), func() (any, error) {
 			return svc.DrainNode(ctx, "n1", api.Draining{Timeout: &hour})
@@ -167,6 +168,9 @@ func calls(ctx context.Context, svc api.Service) []call {
 		}},
 		{"setsecret login@127.0.0.1:5000 2", nil, func() (any, error) {
 			return nil, svc.SetSecret(ctx, "login@127.0.0.1:5000", []byte{0, 255})
+		}},
+		{"createsecret pin 1", api.WrittenSecret{Secret: oneSecret()}, func() (any, error) {
+			return svc.WriteSecret(ctx, "pin", []byte("7"), api.SecretOptions{CreateOnly: true})
 		}},
 		{"removesecret db-password", oneSecret(), func() (any, error) { return svc.RemoveSecret(ctx, "db-password") }},
 		{"tokens", []api.Token{oneToken()}, func() (any, error) { return svc.Tokens(ctx) }},

@@ -8,6 +8,9 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
+var forceRemovalParam = parameter{name: "force", schema: schema{Type: "boolean"},
+	about: "remove the node even if a volume could get a second writer"}
+
 // Routes for nodes.
 var (
 	listNodes = jsonRoute((*Server).nodes, route{
@@ -23,10 +26,11 @@ var (
 		fails:  nodeErrors,
 		about:  "inspect a node by ID, ID prefix, short ID or name",
 	})
-	forgetNode = nameRoute(api.Service.RemoveNode, route{
+	forgetNode = jsonRoute((*Server).removeNode, route{
 		id: "forgetNode", method: "DELETE", path: "/v1/nodes/{id}",
 		rights: adminsOnly,
-		fails:  append(slices.Clone(nodeErrors), api.NodeAlive, api.NotReady),
+		query:  []parameter{forceRemovalParam},
+		fails:  append(slices.Clone(nodeErrors), api.NodeAlive, api.NotReady, api.SecondWriter),
 		about:  "remove a dead node from the cluster",
 	})
 	drainNode = bodyRoute(api.Service.DrainNode, route{
@@ -120,6 +124,17 @@ func (s *Server) nodes(_ http.ResponseWriter, r *http.Request) ([]api.Node, erro
 	}), err
 }
 
+func (s *Server) removeNode(w http.ResponseWriter, r *http.Request) (api.Node, error) {
+	force, err := boolParameter(r.URL.Query(), forceRemovalParam.name)
+	if err != nil {
+		return api.Node{}, err
+	}
+	if err := readNoBody(w, r); err != nil {
+		return api.Node{}, err
+	}
+	return s.cfg.Service.RemoveNodeWith(r.Context(), pathName(r), api.NodeRemoval{Force: force})
+}
+
 // Nodes implements api.Service.
 func (c *Client) Nodes(ctx context.Context) ([]api.Node, error) {
 	return listNodes.call(ctx, c, request{})
@@ -132,7 +147,12 @@ func (c *Client) Node(ctx context.Context, id string) (api.Node, error) {
 
 // RemoveNode implements api.Service.
 func (c *Client) RemoveNode(ctx context.Context, id string) (api.Node, error) {
-	return forgetNode.call(ctx, c, request{name: id})
+	return c.RemoveNodeWith(ctx, id, api.NodeRemoval{})
+}
+
+// RemoveNodeWith implements api.Service.
+func (c *Client) RemoveNodeWith(ctx context.Context, id string, o api.NodeRemoval) (api.Node, error) {
+	return forgetNode.call(ctx, c, request{name: id, query: parameters(forceRemovalParam.name, trueOrEmpty(o.Force))})
 }
 
 // CordonNode implements api.Service.

@@ -83,6 +83,8 @@ var kinds = map[api.Code]struct {
 	api.GuardLost:        {http.StatusConflict, "a path would lose its access rules"},
 	api.AddressNotFound:  {http.StatusNotFound, "no such floating address"},
 	api.ReceiverNotFound: {http.StatusNotFound, "no such receiver"},
+	api.SecondWriter:     {http.StatusConflict, "a volume could get a second writer"},
+	api.SecretExists:     {http.StatusConflict, "the secret already exists"},
 
 	api.OtherData:      {http.StatusConflict, "a task would start with outdated data"},
 	api.BarredData:     {http.StatusConflict, "no eligible node has the task's data"},

@@ -114,6 +114,13 @@ func (f *fake) RemoveNode(_ context.Context, id string) (api.Node, error) {
 	return reply(f, oneNode(), "removenode ", id)
 }
 
+func (f *fake) RemoveNodeWith(ctx context.Context, id string, o api.NodeRemoval) (api.Node, error) {
+	if o.Force {
+		id += " force"
+	}
+	return f.RemoveNode(ctx, id)
+}
+
 func (f *fake) DrainNode(_ context.Context, id string, d api.Draining) (api.Node, error) {
 	return reply(f, oneNode(), "drainnode ", id, " ", text(d))
 }
@@ -187,6 +194,13 @@ func (f *fake) Secret(_ context.Context, name string) (api.Secret, error) {
 
 func (f *fake) SetSecret(_ context.Context, name string, value []byte) error {
 	return f.call("setsecret ", name, " ", len(value))
+}
+
+func (f *fake) WriteSecret(_ context.Context, name string, value []byte, o api.SecretOptions) (api.WrittenSecret, error) {
+	if o.CreateOnly {
+		return reply(f, api.WrittenSecret{Secret: oneSecret()}, "createsecret ", name, " ", len(value))
+	}
+	return reply(f, api.WrittenSecret{Secret: oneSecret()}, "setsecret ", name, " ", len(value))
 }
 
 func (f *fake) SendValue(_ context.Context, name string, value []byte, o api.ValueOptions) (api.DeployedValue, error) {

@@ -33,7 +33,7 @@ var routeTable = []declaration{
 	listVolumes, getVolume, createVolume, removeVolume, verifyVolume,
 	listCompleteVolumes, planVolumeDeletion, listDeletedVolumes, purgeVolume,
 	preparePath,
-	listSecrets, getSecret, setSecret, sendValue, removeSecret,
+	listSecrets, getSecret, createSecret, setSecret, sendValue, removeSecret,
 	listTokens, createToken, removeToken,
 
 	// Networking.

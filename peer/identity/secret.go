@@ -162,7 +162,7 @@ func (s Secret) Seal(name string, value []byte) record.SealedValue {
 func (s Secret) Open(name string, v record.SealedValue) ([]byte, error) {
 	value, err := s.box().Open(nil, nil, v.Sealed, []byte(name))
 	if err != nil {
-		return nil, fmt.Errorf("secret %s cannot be read: set it again with orch secret create", name)
+		return nil, fmt.Errorf("secret %s cannot be read: set it again with orch secret set", name)
 	}
 	return value, nil
 }

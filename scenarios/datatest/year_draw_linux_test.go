@@ -83,7 +83,7 @@ var draws = []struct {
 	{ofNodes, 7, func(d dice) string { return "orch node drain " + d.victim() + d.rarely(" -d") }},
 	{ofNodes, 5, func(d dice) string { return "orch node " + d.of("resume ", "resume ", "cordon ") + d.of(d.up...) }},
 	{ofNodes, 1, func(d dice) string { return d.spared() + ": orch leave" }},
-	{ofNodes, 1, func(d dice) string { return "orch node rm " + d.of(d.down...) }},
+	{ofNodes, 1, func(d dice) string { return "orch node rm " + d.of(d.down...) + " --yes" }},
 	{ofOutages, 12, func(d dice) string { return d.of("crash ", "kill ", "isolate ", "isolate ") + d.spared() }},
 	{ofOutages, 24, func(d dice) string { return d.of("", "wait 90s\n", "wait 90s\n") + "boot " + d.away() }},
 	{ofOutages, 8, dice.failover},
@@ -100,7 +100,9 @@ var draws = []struct {
 	{ofVolumes, 4, func(d dice) string { return "orch volume restore " + d.copied() + " --as old" + d.rarely(" --at 20s") }},
 	{ofVolumes, 2, func(d dice) string { return "orch volume rm " + d.of(volumeNames...) + d.of("", " --node "+d.victim()) }},
 	{ofVolumes, 1, func(d dice) string { return "orch volume verify " + d.copied() }},
-	{ofSettings, 2, func(d dice) string { return "orch secret create key\norch update " + d.anyJob() + " --secret key" }},
+	{ofSettings, 2, func(d dice) string {
+		return "orch secret " + d.of("create", "set", "set") + " key\norch update " + d.anyJob() + " --secret key"
+	}},
 	{ofSettings, 2, func(d dice) string { return "orch " + d.of("secret rm key", "rebalance", "status --dismiss") }},
 	{ofSettings, 1, func(d dice) string { return "orch node label " + d.victim() + d.of(" zone=a", " zone=b", " zone-") }},
 }

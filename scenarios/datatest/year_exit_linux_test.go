@@ -116,7 +116,7 @@ func (y *year) undone(c *call, v view) string {
 		return y.notRebalanced(c)
 	case "node cordon", "node resume", "node label", "node rm":
 		return y.nodeDiffers(c)
-	case "secret create", "secret rm":
+	case "secret create", "secret set", "secret rm":
 		return y.secretDiffers(c)
 	case "address add", "address rm":
 		return y.addressDiffers(c)

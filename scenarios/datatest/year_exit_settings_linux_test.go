@@ -44,7 +44,7 @@ func (y *year) nodeDiffers(c *call) string {
 func (y *year) secretDiffers(c *call) string {
 	s, err := c.on.Agent.Secret(y.t.Context(), c.operand(0))
 	removed := c.verb == "secret rm" && api.CodeOf(err) == api.SecretNotFound
-	stored := c.verb == "secret create" && err == nil && s.Size == len(c.input()) && s.UpdatedAt.Unix() >= c.began.Unix()
+	stored := c.verb != "secret rm" && err == nil && s.Size == len(c.input()) && s.UpdatedAt.Unix() >= c.began.Unix()
 	if removed || stored {
 		return ""
 	}

@@ -50,7 +50,7 @@ func (c *call) mayRun(job string) bool {
 	switch {
 	case c.mayDeploy():
 		return slices.ContainsFunc(c.services(), func(service string) bool { return "shop-"+service == job })
-	case c.verb == "secret create":
+	case c.verb == "secret create", c.verb == "secret set":
 		return len(c.before.job(job).Secrets) > 0
 	case c.verb == "rollback":
 		return c.operand(0) == job

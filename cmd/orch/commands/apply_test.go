@@ -123,7 +123,7 @@ func TestApplyOfAnUnchangedFile(t *testing.T) {
 		}
 
 		r.registry.Digests["app:1"] = digestOf("3")
-		r.orch("secret create key "+clitest.Save(t, "two"), exit.Done)
+		r.orch("secret set key "+clitest.Save(t, "two"), exit.Done)
 		r.Pass(time.Minute)
 		for name, file := range files {
 			r.changesNothing(file, name)

@@ -123,7 +123,7 @@ func TestCommandsOfDockerAreRefusedForAnotherCluster(t *testing.T) {
 		"compose up -d", "compose down", "compose rm", "compose start", "compose stop", "compose kill", "compose restart",
 		"compose scale web=2", "compose run web", "compose exec web sh", "compose cp f web:/", "deploy", "run x", "update web",
 		"rollback web", "scale web=2", "stop web", "restart web", "rm web", "exec web sh", "cp f web:/", "volume create v", "volume rm v",
-		"secret create s -", "secret rm s", "node rm n",
+		"secret create s -", "secret set s -", "secret rm s", "node rm n",
 	} {
 		got := clitest.InTime(t, clitest.ObedientCluster(""), clitest.Setup{Args: strings.Fields(line), Env: variables}).WantCalls(t, "")
 		if got.Code == exit.Done || !strings.Contains(got.Err, "--context staging") {

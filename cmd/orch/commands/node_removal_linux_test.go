@@ -48,13 +48,15 @@ func TestRemovalInAMinorityAsksFirst(t *testing.T) {
 		client := clientOf(t, r.Nodes[0])
 
 		runOnTerminal(t, client, "node rm n1 n2 --dry-run", "").Want(t, exit.Done, forkWarning)
-		got := runOnTerminal(t, client, "node rm n1 n2", "n\n").Want(t, exit.Refused, forkWarning, "second writer on app? [y/N]")
-		if strings.Count(got.Err, "could get a second writer") != 1 {
-			t.Errorf("got %q, want one warning", got.Err)
+		got := runOnTerminal(t, client, "node rm n1 n2", "n\n").Want(t, exit.Refused, forkWarning, "--yes")
+		if strings.Count(got.Err, "[y/N]") != 1 {
+			t.Errorf("got %q, want one question", got.Err)
 		}
 
-		// The API removes the node, and gives the same warning.
-		removed, err := client.RemoveNode(t.Context(), "n2")
+		// Scripts and the API get the same refusal.
+		runOn(t, r.Nodes[0].Agent.ServeAPI(), "node rm n1").Want(t, exit.Refused, forkWarning, "--yes")
+		r.Refused(api.SecondWriter, forkWarning)(client.RemoveNode(t.Context(), "n2"))
+		removed, err := client.RemoveNodeWith(t.Context(), "n2", api.NodeRemoval{Force: true})
 		testkit.Must(t, err)
 		if all := removed.Warnings; len(all) != 2 || all[0].Code != api.WarnSecondWriter || all[0].Subject != "app" ||
 			all[1].Code != api.WarnNotBanned {
@@ -69,10 +71,10 @@ func TestRemovalInAMinorityAsksFirst(t *testing.T) {
 func TestRemovalIsTheWayOutAfterMostNodesAreLost(t *testing.T) {
 	ways := map[string]func(*testing.T, *peertest.Node) clitest.Result{
 		"script": func(t *testing.T, n *peertest.Node) clitest.Result {
-			return runOn(t, n.Agent.ServeAPI(), "node rm n0 n2")
+			return runOn(t, n.Agent.ServeAPI(), "node rm --yes n0 n2")
 		},
-		"yes": func(t *testing.T, n *peertest.Node) clitest.Result {
-			return runOnTerminal(t, clientOf(t, n), "node rm --yes n0 n2", "")
+		"answer": func(t *testing.T, n *peertest.Node) clitest.Result {
+			return runOnTerminal(t, clientOf(t, n), "node rm n0 n2", "y\n")
 		},
 	}
 	for name, remove := range ways {

@@ -52,6 +52,43 @@ func (e *Editor) SetSecret(name string, value record.SealedValue, now time.Time)
 	return next.RecordWithOldValues(e.Index.ValuesInUse(old), now)
 }
 
+// CreateSecret is like [Editor.SetSecret], but refuses to change an existing secret, whose value may exist nowhere else. The certificate
+// of a domain is exempt, because renewal scripts store it again, and an expired one is of no use.
+func (e *Editor) CreateSecret(name string, value record.SealedValue, now time.Time) (*gossip.Record, error) {
+	if err := e.NotReady; err != nil {
+		return nil, err
+	}
+
+	old := e.Index.Secret(name)
+	isCertificate := slices.ContainsFunc(e.Index.SortedJobs(), func(job *record.Job) bool { return job.Spec.HasCertificate(name) })
+	if old == nil || isCertificate {
+		return e.SetSecret(name, value, now)
+	}
+	if old.Version() == value.Version {
+		return nil, nil
+	}
+
+	hint := "to replace the value, run: orch secret set " + name
+	if jobs := e.JobsRestartedBy(name, value.Version); len(jobs) > 0 {
+		hint = "to replace the value and restart " + strings.Join(jobs, ", ") + ", run: orch secret set " + name
+	}
+	return nil, api.Errorf(api.SecretExists, "secret %s already exists with a different value", name).WithHint("%s", hint)
+}
+
+// JobsRestartedBy lists the jobs whose tasks would be replaced if the secret were set to the value with that version. A batch job finishes
+// its run with the old value.
+func (e *Editor) JobsRestartedBy(name, version string) (jobs []string) {
+	mountsOtherValue := func(file api.SecretFile) bool {
+		return file.Secret == name && file.Version != "" && file.Version != version
+	}
+	for _, job := range e.Index.SortedJobs() {
+		if !job.Stopped && !job.Lifecycle().Batch && slices.ContainsFunc(job.Spec.Secrets, mountsOtherValue) {
+			jobs = append(jobs, job.Spec.Name)
+		}
+	}
+	return jobs
+}
+
 // overrideTime returns the timestamp for a new value of the secret. It is later than that of every value that it
 // overrides, even if this node's clock is behind.
 func overrideTime(secret *record.Secret, deployed []*record.Deployed, now time.Time) time.Time {

@@ -33,7 +33,7 @@ func TestClusterKeepsAGoodCertificate(t *testing.T) {
 		const year = 365 * 24 * time.Hour
 		n := c.Nodes[0]
 		set := func(cert, key string) (any, error) {
-			return nil, n.Agent.SetSecret(t.Context(), "own", []byte(cert+key))
+			return n.Agent.WriteSecret(t.Context(), "own", []byte(cert+key), api.SecretOptions{CreateOnly: true}) // as a renewal script does
 		}
 		c.Did(set("no certificate", ""))
 		job := peertest.Container("shop", "shop", 0) // without tasks, no node opens a port

@@ -3,6 +3,7 @@ package requests
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -20,12 +21,20 @@ import (
 // confirmWait is how long a removal waits for a majority to confirm that it is on this node's side.
 const confirmWait = 10 * time.Second
 
-// RemoveNode removes a dead node, and bans it if that is safe, see api.Service. For a node that was removed without a ban, it makes
-// up for the ban.
+// RemoveNode removes a dead node, see api.Service.
 func (rq *Requests) RemoveNode(ctx context.Context, id string) (api.Node, error) {
+	return rq.RemoveNodeWith(ctx, id, api.NodeRemoval{})
+}
+
+// RemoveNodeWith removes a dead node, and bans it if that is safe, see api.Service. For a node that was removed without a ban, it makes
+// up for the ban.
+func (rq *Requests) RemoveNodeWith(ctx context.Context, id string, o api.NodeRemoval) (api.Node, error) {
 	n, err := rq.findRemovable(id)
 	if err != nil {
 		return n, err
+	}
+	if len(n.Warnings) > 0 && !o.Force {
+		return n, secondWriterError(n.Warnings)
 	}
 
 	own, _ := rq.state.Table.Get(record.RemovalKey(rq.state.ID))
@@ -80,6 +89,16 @@ func (rq *Requests) findRemovable(id string) (api.Node, error) {
 
 	n.Warnings = slices.DeleteFunc(n.Warnings, func(w api.Warning) bool { return w.Code == api.WarnNotBanned })
 	return n, n.CheckRemovable()
+}
+
+// secondWriterError returns the refusal of a removal that has these risks to volumes.
+func secondWriterError(risks []api.Warning) error {
+	var details []string
+	for _, risk := range risks {
+		details = append(details, risk.Detail)
+	}
+	return api.Errorf(api.SecondWriter, "%s", strings.Join(details, "; ")).
+		WithHint("%s. To remove the node anyway, use --yes (API: force=true)", risks[0].Hint)
 }
 
 // banRequest returns the facts for the decision about a ban, if all nodes that gossip takes for alive are on this node's side.

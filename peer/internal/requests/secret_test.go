@@ -60,6 +60,42 @@ func TestClusterSecrets(t *testing.T) {
 	})
 }
 
+func TestCreateKeepsAnExistingSecret(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 3, Driver: "docker"}, func(t *testing.T, c *peertest.Cluster) {
+		ctx, n := t.Context(), c.Nodes[0]
+		create := func(n *peertest.Node, value string) (api.WrittenSecret, error) {
+			return n.Agent.WriteSecret(ctx, "pin", []byte(value), api.SecretOptions{CreateOnly: true})
+		}
+		c.Refused(api.Invalid, "empty")(create(n, ""))
+		c.Refused(api.Invalid, "empty")(nil, n.Agent.SetSecret(ctx, "pin", nil))
+
+		// Of concurrent creations, only one succeeds.
+		errs := make([]error, len(c.Nodes))
+		var creating sync.WaitGroup
+		for i, n := range c.Nodes {
+			creating.Go(func() { _, errs[i] = create(n, n.Name) })
+		}
+		creating.Wait()
+		winner := slices.Index(errs, nil)
+		if winner < 0 || slices.Contains(errs[winner+1:], nil) {
+			t.Fatalf("got %v, want one success", errs)
+		}
+
+		job := peertest.Container("db", "postgres", 1)
+		job.Secrets = []api.SecretFile{{Secret: "pin"}}
+		c.Submit(n, job)
+		c.Refused(api.SecretExists)(create(n, "other"))
+		if same, err := create(n, c.Nodes[winner].Name); err != nil || len(same.Restarts) > 0 {
+			t.Errorf("the same value: got %+v, %v, want no restarts", same, err)
+		}
+
+		replaced, err := n.Agent.WriteSecret(ctx, "pin", []byte("other"), api.SecretOptions{})
+		if err != nil || !slices.Equal(replaced.Restarts, []string{"db"}) {
+			t.Errorf("a replacement: got %+v, %v, want a restart of db", replaced, err)
+		}
+	})
+}
+
 // A node that does not get the new secret of its cluster is alone from then on. The others go on with their tasks
 // and secrets, also one that was not told to use the new secret.
 func TestClusterRotate(t *testing.T) {

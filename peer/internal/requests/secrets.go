@@ -40,28 +40,48 @@ func (rq *Requests) secrets(ctx context.Context, name string) ([]api.Secret, err
 
 // SetSecret gives a secret a value, see api.Service.
 func (rq *Requests) SetSecret(ctx context.Context, name string, value []byte) error {
-	if err := rq.checkValue(ctx, name, value); err != nil {
-		return err
+	_, err := rq.WriteSecret(ctx, name, value, api.SecretOptions{})
+	return err
+}
+
+// WriteSecret is like SetSecret, with options, see api.Service.
+func (rq *Requests) WriteSecret(ctx context.Context, name string, value []byte, o api.SecretOptions) (api.WrittenSecret, error) {
+	if err := cmp.Or(api.CheckSecretWrite(name, value), rq.checkValue(ctx, name, value)); err != nil {
+		return api.WrittenSecret{}, err
 	}
 
 	lock, err := rq.state.LockTopic(ctx, record.SecretTopic(name, ""))
 	if err != nil {
-		return err
+		return api.WrittenSecret{}, err
 	}
 	refusal := rq.state.May(ctx, (*rights.Cluster).CheckSetSecret, name)
+	var restarts []string
 	written, err := rq.state.WriteLocked(ctx, lock, "secret "+name, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		r, err := c.Editor().SetSecret(name, rq.seal(c, name, value), now)
+		e, sealed := c.Editor(), rq.seal(c, name, value)
+		write := e.SetSecret
+		if o.CreateOnly {
+			write = e.CreateSecret
+		}
+
+		r, err := write(name, sealed, now)
 		if r != nil && refusal != nil { // the same value again feeds nobody, and each deploy sends it
 			return nil, refusal
 		}
+		if r != nil {
+			restarts = e.JobsRestartedBy(name, sealed.Version)
+		}
 		return state.AsList(r, err)
 	})
+	if err != nil {
+		return api.WrittenSecret{}, err
+	}
 
 	// A client that was warned sends the value again to learn whether it is safe by now.
-	if err == nil && len(written) == 0 {
+	if len(written) == 0 {
 		rq.state.ReportDisks(ctx, record.SecretKey(name))
 	}
-	return err
+	secret, err := rq.Secret(ctx, name)
+	return api.WrittenSecret{Secret: secret, Restarts: restarts}, err
 }
 
 // SendValue stores a value that a project deploys, see api.ValueSender.

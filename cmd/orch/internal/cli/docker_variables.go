@@ -26,8 +26,8 @@ import (
 var changingCommands = []string{
 	"compose cp", "compose down", "compose exec", "compose kill", "compose restart", "compose rm", "compose run", "compose scale",
 	"compose start", "compose stop", "compose up",
-	"cp", "deploy", "exec", "node rm", "restart", "rm", "rollback", "run", "scale", "secret create", "secret rm", "stop", "update",
-	"volume create", "volume rm",
+	"cp", "deploy", "exec", "node rm", "restart", "rm", "rollback", "run", "scale", "secret create", "secret rm", "secret set",
+	"stop", "update", "volume create", "volume rm",
 }
 
 // A dockerVariable is DOCKER_CONTEXT or DOCKER_HOST, with what it names.

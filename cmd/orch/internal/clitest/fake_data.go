@@ -1,6 +1,7 @@
 package clitest
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -29,6 +30,15 @@ func (f *Fake) Secrets(ctx context.Context) ([]api.Secret, error) {
 func (f *Fake) SetSecret(_ context.Context, name string, value []byte) error {
 	f.SecretValues[name] = string(value)
 	return f.Err
+}
+
+func (f *Fake) WriteSecret(ctx context.Context, name string, value []byte, _ api.SecretOptions) (api.WrittenSecret, error) {
+	if err := cmp.Or(api.CheckSecretWrite(name, value), f.Err); err != nil {
+		return api.WrittenSecret{}, err
+	}
+	f.SecretValues[name] = string(value)
+	s, err := f.Secret(ctx, name)
+	return api.WrittenSecret{Secret: s, Restarts: s.Jobs}, err
 }
 
 func (f *Fake) RemoveSecret(ctx context.Context, name string) (api.Secret, error) {

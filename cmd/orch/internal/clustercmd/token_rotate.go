@@ -154,6 +154,10 @@ func (r *rotateCommand) await(ctx context.Context, c console.Client, done api.Ro
 		out = slices.DeleteFunc(out, func(id api.NodeID) bool {
 			_, err := c.RemoveNode(ctx, string(id))
 			shutOut = shutOut || api.CodeOf(err) == api.Unauthorized // a new connection may need a new token, and the old one not
+			if api.CodeOf(err) == api.SecondWriter {
+				r.env.Report().Warnf("node %s was not removed: %s. Once it is shut down, run: orch node rm --yes %[1]s", id.Short(), err)
+				return true
+			}
 			return err == nil || api.CodeOf(err) == api.NodeNotFound
 		})
 		return shutOut || len(out) == 0, nil
@@ -205,7 +209,7 @@ func (r *rotateCommand) exposedSecrets(ctx context.Context, c console.Client) (s
 		what string
 		all  []string
 	}{
-		{"secrets (orch secret create)", names}, {"registry logins (orch login)", logins}, {"variables of jobs (orch update -e)", with},
+		{"secrets (orch secret set)", names}, {"registry logins (orch login)", logins}, {"variables of jobs (orch update -e)", with},
 		{"URLs of receivers (orch notify rm, orch notify add)", receivers},
 	} {
 		if len(part.all) > 0 {

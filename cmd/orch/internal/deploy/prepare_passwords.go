@@ -55,6 +55,10 @@ func (vs *valueSender) storePasswords(ctx context.Context, c console.Client, v c
 		return err
 	}
 
+	// A secret that is set directly cannot be empty. A blank line admits no user either.
+	if len(v.Content) == 0 {
+		v.Content = []byte("\n")
+	}
 	if err := c.SetSecret(ctx, v.Name, v.Content); err != nil {
 		return err
 	}

@@ -93,6 +93,7 @@ func refusalCode(code api.Code) int {
 		return NotFound
 	case api.JobExists, api.TokenExists, api.Stale, api.KeyReused, api.AmbiguousName, api.NodeAlive, api.OtherCluster, api.NotScalable,
 		api.NewerRelease, api.NotRunning, api.NotMovable, api.TableFull, api.SecretInUse, api.VolumeDiffers, api.PortTaken,
+		api.SecretExists, api.SecondWriter, api.VolumeExists, api.NoSpace,
 		api.DomainTaken, api.GuardLost, api.RelayInUse, api.NeedsIsolation,
 		api.OtherData, api.BarredData, api.StepBlocked, api.ProjectChanged, api.OtherOrigin:
 		return Refused

@@ -29,7 +29,7 @@ ETag (see orch history). A rollback is a normal update, so a second rollback und
 that already run the target version are not replaced.
 
 Files that orch deploy uploaded with that version are restored too. Secrets changed since then
-with orch secret create keep their current value, and domains keep their access rules.
+with orch secret set keep their current value, and domains keep their access rules.
 
 With -p, roll back all jobs of a project to the previous working release, or to the release
 with the given number. Data is never rolled back: writable mounts are kept, one-time steps do

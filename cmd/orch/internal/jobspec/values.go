@@ -25,7 +25,7 @@ func CheckValues(ctx context.Context, c api.SecretStore, specs ...api.Job) (note
 				return nil, api.Errorf(api.SecretNotFound, "the cluster no longer stores the file %s that the requested version of job %s needs", f.Path, spec.Name).
 					WithHint("run orch deploy with the files of that version")
 			}
-			note := fmt.Sprintf("secret %s changed after the target version and is not rolled back; to change it, run: orch secret create %[1]s", s.Name)
+			note := fmt.Sprintf("secret %s changed after the target version and is not rolled back; to change it, run: orch secret set %[1]s", s.Name)
 			if !slices.Contains(notes, note) {
 				notes = append(notes, note)
 			}

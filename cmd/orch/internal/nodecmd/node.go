@@ -34,9 +34,6 @@ type nodeChange struct {
 	write  func(c console.Client, ctx context.Context, name string) (api.Node, error)
 	wait   nodeWait // nil if there is nothing to wait for
 
-	// confirm, unless it is nil, runs before the first write. If it fails, nothing is changed.
-	confirm func(ctx context.Context, c console.Client, names []string) error
-
 	// reread has the node printed as it is after the wait, and not as write returned it.
 	reread bool
 }
@@ -54,12 +51,6 @@ func (n *nodeChange) run(cmd *cobra.Command, names []string) error {
 	out := &output.Collector[api.Node]{Out: n.env.Stdout, Printer: nodePrinter(n.env, false), Options: n.format.Options}
 	out.Printer.Name = func(node api.Node) string { return cmp.Or(node.Name, node.ID.Short()) }
 	return cli.WithClient(n.env, cmd, func(ctx context.Context, c console.Client) error {
-		if n.confirm != nil {
-			if err := n.confirm(ctx, c, names); err != nil {
-				return err
-			}
-		}
-
 		write := func(ctx context.Context, name string) (api.Node, error) { return n.write(c, ctx, name) }
 		finish := func(node api.Node) (output.List[api.Node], error) {
 			if n.wait != nil {

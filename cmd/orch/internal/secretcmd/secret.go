@@ -31,20 +31,34 @@ func NewSecretCommand(env *console.Env) *cobra.Command {
 Values cannot be read back through orch. Every node stores them encrypted, but the key is on the
 same disk, so anyone who can read a node's data directory can read them.`,
 	}
-	return cli.Parent(cmd, newSecretCreateCommand(env), newSecretListCommand(env), newSecretRemoveCommand(env))
+	return cli.Parent(cmd, newSecretCreateCommand(env), newSecretSetCommand(env), newSecretListCommand(env), newSecretRemoveCommand(env))
 }
 
 func newSecretCreateCommand(env *console.Env) *cobra.Command {
-	f := &cli.FormatFlags{}
-	cmd := &cobra.Command{
-		Use:     "create SECRET [FILE|-]",
-		Aliases: []string{"set"},
-		Short:   "Create or update a secret",
-		Long: `Create or update a secret from a file or standard input. If the value of an existing secret
-changes, the tasks that use it are replaced in a rolling update.`,
+	return writeCommand(env, api.SecretOptions{CreateOnly: true}, &cobra.Command{
+		Use:   "create SECRET [FILE|-]",
+		Short: "Create a secret",
+		Long: `Create a secret from a file or standard input. The command fails if the secret already exists with
+a different value, unless it is the certificate of a domain. To replace a value, use
+orch secret set.`,
 		Example: `  openssl rand -hex 16 | orch secret create db-password
   orch secret create site.conf ./nginx.conf`,
-	}
+	})
+}
+
+func newSecretSetCommand(env *console.Env) *cobra.Command {
+	return writeCommand(env, api.SecretOptions{}, &cobra.Command{
+		Use:   "set SECRET [FILE|-]",
+		Short: "Replace the value of a secret",
+		Long: `Replace the value of a secret with a file or standard input, or create the secret. The tasks that
+use it are replaced in a rolling update. The old value cannot be restored.`,
+		Example: "  orch secret set site.conf ./nginx.conf",
+	})
+}
+
+// writeCommand completes cmd as a command that stores the value of a secret.
+func writeCommand(env *console.Env, options api.SecretOptions, cmd *cobra.Command) *cobra.Command {
+	f := &cli.FormatFlags{}
 	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveDefault // files
@@ -63,14 +77,14 @@ changes, the tasks that use it are replaced in a rolling update.`,
 			return err
 		}
 		return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
-			if err := c.SetSecret(ctx, args[0], value); err != nil {
-				return err
-			}
-			s, err := c.Secret(ctx, args[0])
+			s, err := c.WriteSecret(ctx, args[0], value, options)
 			if err != nil {
 				return err
 			}
-			return secretPrinter(env).PrintAll(env.Stdout, f.Options, []api.Secret{s})
+			if len(s.Restarts) > 0 {
+				env.Report().Notef("Restarting with the new value: %s", strings.Join(s.Restarts, ", "))
+			}
+			return secretPrinter(env).PrintAll(env.Stdout, f.Options, []api.Secret{s.Secret})
 		})
 	}
 	return cli.WithFormat[api.Secret](env, cmd, f, "name")
@@ -95,8 +109,6 @@ func readValue(env *console.Env, file string) ([]byte, error) {
 		return nil, fmt.Errorf("cannot read the value: %w", err)
 	case len(value) > api.MaxSecretSize:
 		return nil, exit.Usagef("the value is larger than %d bytes", api.MaxSecretSize)
-	case len(value) == 0:
-		return nil, exit.Usagef("the value is empty; pipe it to this command, or specify a file")
 	}
 	return value, nil
 }

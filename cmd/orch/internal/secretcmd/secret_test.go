@@ -20,7 +20,7 @@ func TestSecretCommands(t *testing.T) {
 		out, err    string // part of what it prints
 	}{
 		{"secret create pin", "hunter2\n", exit.Done, "pin\n", ""},
-		{"secret create pin -", "hunter3\n", exit.Done, "pin\n", ""},
+		{"secret set pin -", "hunter3\n", exit.Done, "pin\n", "Restarting with the new value: db"},
 		{"secret create conf " + file, "", exit.Done, "conf\n", ""},
 		{"secret create pin", "", exit.Usage, "", "the value is empty"},
 		{"secret create a/b", "x", exit.Usage, "", "not a valid secret name"},
