@@ -3,6 +3,7 @@ package volumes
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"maps"
 	"os"
@@ -176,7 +177,7 @@ func (m *Manager) stage(data newData, files runtime.VolumeFiles, install func(*t
 		return err
 	}
 
-	entry := trash.Entry{Name: trash.Name(data.Volume, string(m.state.ID), time.Now()), Volume: data.Volume, Kind: api.DeletedKindVolume}
+	entry := trash.Entry{Name: trash.Name(data.Volume, rand.Text(), time.Now()), Volume: data.Volume, Kind: api.DeletedKindVolume}
 	if volume := m.localRecord(data.Volume); volume.Exists() {
 		entry.Project = volume.Project
 	}

@@ -16,7 +16,7 @@ import (
 // FuzzLoad checks that a volume gets no timeline from the metadata file of another directory, and at most one span from the file of
 // release 585abb0. Damaged files are no error.
 func FuzzLoad(f *testing.F) {
-	types, other := testkit.Gob(f, storedTimeline{"another directory", Timeline{{1, 2}, {4, 8}}})
+	types, other := testkit.Gob(f, storedTimeline{Identity: "another directory", Spans: Timeline{{1, 2}, {4, 8}}})
 	f.Add(other, []byte(`{"At":"2026-11-22T21:00:00Z"}`))
 	f.Add(other[:len(other)-1], []byte(`{"At":"2026-11-22T21:00:00Z"}`))
 	f.Add([]byte{}, []byte(`{"At":"9999-01-01T00:00:00Z"}`))
