@@ -119,9 +119,9 @@ func build(s *state.State, links state.Links) (*Peer, error) {
 // without. Tasks go on: the next agent on the data directory looks after them, or the other nodes
 // do.
 //
-// It stops in this order: it hands its floating addresses over, begins nothing new, tells the other nodes, waits for what is under
-// way, closes the streams, then gossip, and last the table, to which everything before may still
-// write.
+// If the host is shutting down, it first sends a last update to the copies of its volumes. It then stops in this order: it hands its
+// floating addresses over, begins nothing new, tells the other nodes, waits for what is under way, closes the streams, then gossip,
+// and last the table, to which everything before may still write.
 func (p *Peer) Run(ctx context.Context) error {
 	defer p.close()
 	table := newLayer(ctx, p.state.Table.Run, func(ctx context.Context) error { return p.state.Journal.Run(ctx, p.state.EventLog) })
@@ -141,10 +141,17 @@ func (p *Peer) Run(ctx context.Context) error {
 	case <-members.ctx.Done():
 	case <-work.ctx.Done():
 	}
+
+	reloads := p.old.Load() != nil
+	hostStops := asked && !reloads && p.state.Config.HostStops != nil && p.state.Config.HostStops()
+	if hostStops {
+		p.loop.PrepareForShutdown()
+	}
+
 	switch {
 	case !asked:
 		stopAddresses(addresses.Leaves)
-	case p.old.Load() != nil:
+	case reloads:
 		stopAddresses(addresses.Reloads)
 	default:
 		stopAddresses(addresses.Stops)
@@ -152,7 +159,7 @@ func (p *Peer) Run(ctx context.Context) error {
 	p.state.End()
 	work.cancel()
 	if asked { // a node that ends because something broke does not promise to be back
-		p.loop.SayGoodbye(p.old.Load() != nil) // first, since a busy disk can hold up each later step for seconds
+		p.loop.SayGoodbye(reloads, hostStops) // first, since a busy disk can hold up each later step for seconds
 	}
 	err := work.end()
 	p.loop.Finish()

@@ -82,6 +82,17 @@ func (d *Driver) Reboot(exitCode int) {
 	}
 }
 
+// ShutDown is like [Driver.Reboot], but also marks the containers that have exited earlier as interrupted, as the Docker driver does.
+func (d *Driver) ShutDown(exitCode int) {
+	d.Reboot(exitCode)
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, c := range d.containers {
+		c.Interrupted = c.State == runtime.Exited
+	}
+}
+
 // Vanish removes a container, even if it runs, as when an engine loses its data. It reports
 // whether there was one.
 func (d *Driver) Vanish(id string) bool {

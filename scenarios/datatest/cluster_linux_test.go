@@ -68,6 +68,7 @@ type machine struct {
 
 	absences  []span       // when it was not reachable
 	skew      atomic.Int64 // by how many ns its clock is ahead
+	stopping  atomic.Bool  // it is shutting down
 	behind    []span       // when its clock was behind
 	cuts      []span       // when one of its links was cut
 	slow      []span       // when its engine was slow
@@ -167,6 +168,7 @@ func (c *cluster) add() *machine {
 func (m *machine) configure(cfg *peer.Config) {
 	cfg.Now = func() time.Time { return time.Now().Add(time.Duration(m.skew.Load())) }
 	cfg.Bug = m.c.bug
+	cfg.HostStops = m.stopping.Load
 	cfg.Seeds = nil
 	if first := m.c.machines[0]; m != first && first.Agent != nil {
 		cfg.Seeds = []string{first.Address()}

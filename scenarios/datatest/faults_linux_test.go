@@ -28,6 +28,25 @@ func (m *machine) crash() {
 	m.Wait()
 }
 
+// shutDown turns the machine off in good order: first the agent, and then the engine.
+func (m *machine) shutDown() {
+	m.c.note("%s shuts down", m)
+	if m.Agent != nil {
+		m.c.pass(0)
+		m.stopAgentForShutdown()
+	}
+	m.link(false)
+	m.Engine.ShutDown(143)
+}
+
+// stopAgentForShutdown ends the agent as systemd does when the machine shuts down.
+func (m *machine) stopAgentForShutdown() {
+	m.goAway()
+	m.stopping.Store(true)
+	m.Stop()
+	m.stopping.Store(false)
+}
+
 // endAgent kills the agent, if one runs, and waits until it has let go of the disks.
 func (m *machine) endAgent() {
 	m.killAgent()

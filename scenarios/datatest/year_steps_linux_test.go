@@ -99,6 +99,8 @@ func (y *year) befall(m *machine, verb, object string) {
 	switch verb {
 	case "crash":
 		m.crash()
+	case "shutdown":
+		m.shutDown()
 	case "kill":
 		m.kill()
 	case "isolate":

@@ -76,6 +76,9 @@ type PromoteReplicas struct {
 	SnapshotTime time.Time // the instant of the promoted data
 }
 
+// PrepareFailover saves the snapshots of this node's copies ahead of a failover, so that [PromoteReplicas] does not have to.
+type PrepareFailover struct{ Volumes []string }
+
 // AbandonFailover turns the volumes that this node has promoted for a failover back into the copies that they were, unless the table
 // has them as plain volumes by now. It is idempotent, and does nothing for a copy that was not promoted.
 type AbandonFailover struct{ Volumes []string }

@@ -11,6 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
+	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -22,9 +24,7 @@ const leaveTimeout = 10 * time.Second
 
 // Depart executes the last steps of leaving the cluster permanently. Call it after Run and Finish.
 func (l *Loop) Depart() {
-	var run func(context.Context)
-	l.update(func(c *core.Core) { run = l.startFlowIn(context.Background(), c.Departure.Depart()) })
-	run(context.Background())
+	l.runFlowIn(context.Background(), func(c *core.Core) *flow.Flow { return c.Departure.Depart() })
 }
 
 // removeContainers stops and removes the given containers concurrently. A container that no longer exists is not an error.
@@ -90,13 +90,63 @@ func (w *worker) cleanUpHost(ctx context.Context) error {
 	return nil
 }
 
-// SayGoodbye tells all live nodes that this agent is stopping and expects to return, so that they wait before moving its tasks. Set
-// keepsProxying if the agent continues to proxy connections in the meantime.
-func (l *Loop) SayGoodbye(keepsProxying bool) {
-	req := rpc.GoodbyeRequest{For: restartGrace, Boot: l.state.Boot, Lingers: keepsProxying}
-	if !keepsProxying && l.cfg.HostStops != nil {
-		req.HostStops = l.cfg.HostStops()
+// Limits for the work before a host shuts down. systemd kills the agent 30 s after it has asked it to stop.
+const (
+	shutdownStopWait = 12 * time.Second // for tasks to stop; longer than the default stop timeout
+	shutdownLimit    = 20 * time.Second // for that wait and the last update together
+)
+
+// PrepareForShutdown stops the tasks of this node's replicated volumes, and sends a last update to the copies. Call it while Run still
+// renews the leases, and only if the host is shutting down: this agent never starts those tasks again.
+func (l *Loop) PrepareForShutdown() {
+	ctx, cancel := context.WithTimeout(l.state.Ctx, shutdownLimit)
+	defer cancel()
+	stopCtx, cancelStops := context.WithTimeout(ctx, shutdownStopWait)
+	defer cancelStops()
+
+	var groups []record.VolumeGroup
+	l.update(func(c *core.Core) { groups = c.Volumes.GroupsForLastUpdate(time.Now()) })
+
+	// Groups can share a slot, which is stopped only once.
+	stops := map[record.SlotKey]func(){}
+	for _, group := range groups {
+		for _, key := range group.Slots {
+			stops[key] = sync.OnceFunc(func() {
+				l.runFlowIn(stopCtx, func(c *core.Core) *flow.Flow { return c.Volumes.StopForShutdown(key) })
+			})
+		}
 	}
+
+	var updates sync.WaitGroup
+	for _, group := range groups {
+		updates.Go(func() {
+			var stopping sync.WaitGroup
+			for _, key := range group.Slots {
+				stopping.Go(stops[key])
+			}
+			stopping.Wait()
+
+			l.runFlowIn(ctx, func(c *core.Core) *flow.Flow { return c.Volumes.SendLastUpdate(group) })
+		})
+	}
+	updates.Wait()
+
+	if ctx.Err() != nil {
+		l.log.Warn("timed out sending the last update to the copies; a failover may lose the latest writes")
+	}
+}
+
+// runFlowIn runs the flow that start returns, and abandons it when ctx ends.
+func (l *Loop) runFlowIn(ctx context.Context, start func(*core.Core) *flow.Flow) {
+	var run func(context.Context)
+	l.update(func(c *core.Core) { run = l.startFlowIn(ctx, start(c)) })
+	run(ctx)
+}
+
+// SayGoodbye tells all live nodes that this agent is stopping and expects to return, so that they wait before moving its tasks. Set
+// keepsProxying if the agent continues to proxy connections in the meantime, and hostStops if its host is shutting down.
+func (l *Loop) SayGoodbye(keepsProxying, hostStops bool) {
+	req := rpc.GoodbyeRequest{For: restartGrace, Boot: l.state.Boot, Lingers: keepsProxying, HostStops: hostStops}
 
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -68,7 +69,8 @@ func Duplicate(ctx context.Context, parent *os.Root, from, to string) error {
 	}
 	cloned := files{root: root, disposable: true}
 	for _, name := range names {
-		if err := errors.Join(ctx.Err(), cloned.unshare(path.Join(filesDir, name))); err != nil {
+		err := cloned.unshareWithin(ctx, path.Join(filesDir, name))
+		if err := cmp.Or(ctx.Err(), err); err != nil {
 			return err
 		}
 	}

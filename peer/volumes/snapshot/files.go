@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -95,7 +96,10 @@ func (f *files) close() error {
 }
 
 // unshare replaces a file that has other hard links with a private copy, so that writes to it do not reach a view or a clone.
-func (f *files) unshare(name string) error {
+func (f *files) unshare(name string) error { return f.unshareWithin(context.Background(), name) }
+
+// unshareWithin is like unshare, but gives up in the middle of a large file when ctx ends.
+func (f *files) unshareWithin(ctx context.Context, name string) error {
 	info, err := f.root.Lstat(name)
 	if err != nil {
 		return ignoreNotExist(err)
@@ -108,8 +112,16 @@ func (f *files) unshare(name string) error {
 	if err := erase.File(erase.Scratch, f.root, unshareFile); err != nil {
 		return err
 	}
+	src, err := f.root.Open(name)
+	if err != nil {
+		return err
+	}
+	defer src.Close()
+	unregister := context.AfterFunc(ctx, func() { _ = src.Close() })
+	defer unregister()
+
 	durable := !f.disposable
-	if err := copyFile(f.root, unshareFile, f.root, name, durable); err != nil {
+	if err := copyOpenFile(f.root, unshareFile, src, durable); err != nil {
 		return errors.Join(err, erase.File(erase.Scratch, f.root, unshareFile))
 	}
 	return erase.Do(erase.Scratch, name, func() error { return f.root.Rename(unshareFile, name) })
@@ -125,6 +137,10 @@ func copyFile(dstRoot *os.Root, dstName string, srcRoot *os.Root, srcName string
 		return err
 	}
 	defer src.Close()
+	return copyOpenFile(dstRoot, dstName, src, durable)
+}
+
+func copyOpenFile(dstRoot *os.Root, dstName string, src *os.File, durable bool) error {
 	dst, err := dstRoot.OpenFile(dstName, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
