@@ -10,6 +10,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/status"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 )
@@ -19,10 +20,11 @@ const (
 	undoWait    = 30 * time.Second // timeout for removing the new volume after a failed restore
 )
 
-// addSnapshots fills in the restorable snapshots of each copy among the entries of a volume, by querying all nodes.
-// Each node gets extraTime beyond the usual timeout. It returns the name of a live node that has not reported its copy, or "".
+// addSnapshots fills in the restorable snapshots of the entries of a volume, by querying all nodes. A former copy has some too.
+// Each node gets extraTime beyond the usual timeout. It returns the name of a live node that has not reported them, or "".
 func (m *Manager) addSnapshots(ctx context.Context, name string, entries []api.VolumeCopy, extraTime time.Duration) (silent string) {
-	if !slices.ContainsFunc(entries, isCopy) {
+	wantsCopies := policy.Replicas(m.state.View()).WantedCopies(name) > 0
+	if !wantsCopies && !slices.ContainsFunc(entries, isCopy) {
 		return ""
 	}
 
@@ -30,10 +32,6 @@ func (m *Manager) addSnapshots(ctx context.Context, name string, entries []api.V
 	reports := state.ListFromAll(ctx, m.state, rpc.ListSnapshots.Allow(extraTime), req, volumesIn)
 	w := m.state.View()
 	for i, entry := range entries {
-		if !entry.Copy {
-			continue
-		}
-
 		if report := findEntry(reports, name, entry.Node); report != nil {
 			entries[i].Past = report.Past
 		} else if node := w.Node(entry.Node); node != nil && node.Alive {
@@ -43,8 +41,7 @@ func (m *Manager) addSnapshots(ctx context.Context, name string, entries []api.V
 	return silent
 }
 
-// restoreVolume creates a new volume from a snapshot of another volume. Only copies keep snapshots, so the new volume is created on a node
-// that has a copy of the source.
+// restoreVolume creates a new volume from a snapshot of another volume. The new volume is created on the node that has the snapshot.
 func (m *Manager) restoreVolume(ctx context.Context, creation api.VolumeCreation) ([]api.VolumeCopy, error) {
 	copies, err := m.Volume(ctx, creation.From)
 	if err != nil {
@@ -57,7 +54,7 @@ func (m *Manager) restoreVolume(ctx context.Context, creation api.VolumeCreation
 	}
 
 	// A listing does not wait for slow nodes, but one of them may have the best snapshot.
-	unreported := func(entry api.VolumeCopy) bool { return entry.Copy && len(entry.Past) == 0 }
+	unreported := func(entry api.VolumeCopy) bool { return len(entry.Past) == 0 }
 	var silent string
 	if slices.ContainsFunc(copies, unreported) {
 		silent = m.addSnapshots(ctx, creation.From, copies, state.EngineWait)
@@ -65,7 +62,7 @@ func (m *Manager) restoreVolume(ctx context.Context, creation api.VolumeCreation
 
 	node, snapshotTime, err := m.chooseSnapshot(creation, copies)
 	if api.CodeOf(err) == api.VolumeNotFound && silent != "" {
-		return nil, api.Errorf(api.NodeUnreachable, "node %s did not list the snapshots in its copy of %s", silent, creation.From).
+		return nil, api.Errorf(api.NodeUnreachable, "node %s did not list its snapshots of %s", silent, creation.From).
 			WithHint("try again; to check the node, run: orch status")
 	}
 	if err != nil {
@@ -141,8 +138,7 @@ func (m *Manager) undoRestore(ctx context.Context, name string) {
 func noSnapshotError(creation api.VolumeCreation, copies []api.VolumeCopy, oldest time.Time) error {
 	if !oldest.IsZero() {
 		return api.Errorf(api.VolumeNotFound, "volume %s has no snapshots before %s", creation.From, oldest.UTC().Format(time.RFC3339)).
-			WithHint("snapshots from before a move are listed by orch volume ls --deleted; to list snapshots, run: orch volume history %s",
-				creation.From)
+			WithHint("to list its snapshots, run: orch volume history %s", creation.From)
 	}
 
 	err := api.Errorf(api.VolumeNotFound, "volume %s has no copy to restore from", creation.From)

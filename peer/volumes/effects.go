@@ -68,6 +68,8 @@ func (w *worker) executeCopy(ctx context.Context, e effect.Effect) error {
 		return w.checkArrival(ctx, e)
 	case *effect.CompareCopies:
 		return w.compareCopies(ctx, e)
+	case effect.PrepareFailover:
+		return w.replicator.PrepareFailover(ctx, e.Volumes)
 	case effect.AbandonFailover:
 		return w.replicator.AbandonFailover(ctx, e.Volumes)
 	case *effect.DemoteVolumes:

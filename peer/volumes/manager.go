@@ -138,6 +138,8 @@ func (m *Manager) setUpTransfers(driver runtime.FilesDriver, tunnels *tunnel.Tun
 		ReportFault: m.noteFault,
 		Now:         m.cfg.Now,
 		Dir:         filepath.Join(m.cfg.Dir.Path, "copies"),
+
+		KeepSnapshots: m.keepSnapshotsInFailover,
 	})
 
 	m.migrator = migrate.Open(migrate.Config{
@@ -181,6 +183,7 @@ func (m *Manager) registerHandlers() {
 	rpc.CheckVolumes.Handle(e, m.serveCheckVolumes)
 	rpc.CreateVolume.Handle(e, m.serveCreateVolume)
 	rpc.RestoreVolume.Handle(e, m.serveRestoreVolume)
+	rpc.CopyOrigin.Handle(e, m.serveCopyOrigin)
 	rpc.CheckDiverged.Handle(e, m.serveCheckDiverged)
 	rpc.SearchVolumes.Handle(e, m.serveSearch)
 	rpc.ShareFinds.Handle(e, m.serveShareFinds)

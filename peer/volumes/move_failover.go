@@ -2,6 +2,7 @@ package volumes
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -133,7 +134,10 @@ func (mv *move) promote(ctx context.Context, node api.Node, req rpc.PromoteReque
 		mv.note = "starts from the snapshot of " + snapshotTime.Format(time.RFC3339) + " in the copy on " + node.Name
 	}
 
-	mv.addSideEffect(volumes.DescribeLostSnapshots(mv.state.View(), req.Volumes, node.ID))
+	w := mv.state.View()
+	keepsSnapshots := func(name string) bool { return mv.canSaveSnapshots(ctx, name, w.Node(node.ID).Engine()) }
+	unsaved := slices.DeleteFunc(slices.Clone(req.Volumes), keepsSnapshots)
+	mv.addSideEffect(volumes.DescribeLostSnapshots(w, unsaved, node.ID))
 
 	if mv.dryRun {
 		replica, ok := mv.replicaState(ctx, node.ID, req.Volumes)

@@ -9,13 +9,13 @@ import (
 
 // This file serves requests about the earlier snapshots that the copies on this node keep.
 
-// serveListSnapshots lists the restorable snapshots in this node's copy of a volume. The request must name exactly one volume.
+// serveListSnapshots lists the snapshots of a volume that this node can restore. The request must name exactly one volume.
 func (m *Manager) serveListSnapshots(ctx context.Context, req rpc.VolumesRequest) (resp rpc.VolumesResponse, _ error) {
 	if !m.canCopy || len(req.Volumes) != 1 {
 		return resp, nil
 	}
 
-	snapshots, err := m.replicator.Snapshots(ctx, req.Volumes[0])
+	snapshots, err := m.replicator.History(ctx, req.Volumes[0])
 	if err != nil {
 		return resp, err
 	}

@@ -109,7 +109,7 @@ func (c *cluster) look() (now map[place]holding, faults []string) {
 		if p.unplugged {
 			now[p] = h
 		} else if gone := forgotten(h, now[p], slices.MaxFunc([]time.Time{c.model.doubted[p.on], c.model.remade},
-			time.Time.Compare)); len(gone) > 0 && !c.wasTaken(p.on, h, all) {
+			time.Time.Compare)); len(gone) > 0 && !c.mayForget(p, h, now, all) {
 			faults = append(faults, fmt.Sprintf("the copy on %s no longer has the moments %v", p.on, gone))
 		}
 	}
@@ -161,15 +161,24 @@ func forgotten(was, now holding, doubted time.Time) (gone []string) {
 	return gone
 }
 
-// wasTaken reports whether the replica on a machine, which had that, has become a volume. An event must say so if it had a history.
-func (c *cluster) wasTaken(on *machine, had holding, listed []api.VolumeCopy) bool {
-	isVolume := slices.ContainsFunc(listed, func(v api.VolumeCopy) bool { return v.NodeName == on.Name && !v.Copy })
-	if len(had.moments) == 1 && (isVolume || c.model.moved.After(had.read.Add(-time.Minute))) {
-		return true
+// mayForget reports whether a machine may have given up moments of its replica, which had that. If the replica has become a volume,
+// other machines have to have them, or an event has to say that they are gone.
+func (c *cluster) mayForget(p place, had holding, now map[place]holding, listed []api.VolumeCopy) bool {
+	isVolume := slices.ContainsFunc(listed, func(v api.VolumeCopy) bool { return v.NodeName == p.on.Name && !v.Copy })
+	if isVolume || c.model.moved.After(had.read.Add(-time.Minute)) {
+		var all holding
+		for _, h := range now {
+			all.moments = append(all.moments, h.moments...)
+		}
+		earlier := holding{moments: had.moments[:len(had.moments)-1]} // the last one has become the volume
+		if len(forgotten(earlier, all, c.model.doubted[p.on])) == 0 {
+			return true
+		}
 	}
+
 	return slices.ContainsFunc(c.events(api.EventVolumeHistory), func(e api.Event) bool {
-		return e.NodeName == on.Name && e.Time.After(had.read.Add(-time.Minute)) &&
-			strings.Contains(e.Message, "this copy is becoming the primary")
+		isAnnounced := strings.Contains(e.Message, "is being set aside") || strings.Contains(e.Message, "too little space")
+		return isAnnounced && e.NodeName == p.on.Name && e.Time.After(had.read.Add(-time.Minute))
 	})
 }
 

@@ -178,11 +178,11 @@ func TestAllHostsShutDownAtOnce(t *testing.T) {
 	})
 }
 
-// Neither task would run again after a failure or a completion.
+// The service would not run again after a failure, nor the batch task after a completion.
 func TestQuickRebootRestartsTheTaskInPlace(t *testing.T) {
 	for name, flags := range map[string]string{
 		"service": "--restart no a:1",
-		"batch":   "--type batch --restart on-failure --restart-attempts 0 -d a:1 sleep 3000",
+		"batch":   "--type batch --restart on-failure:1 -d a:1 sleep 3000",
 	} {
 		t.Run(name, func(t *testing.T) {
 			inYear(t, setup{machines: 3}, func(y *year) {

@@ -137,7 +137,8 @@ func (w *worker) doVolumes(e effect.Effect, done func(error)) {
 		w.askReplicas(e, done)
 	case *effect.DemoteVolumes:
 		w.demote(e, done)
-	case effect.VerifyReplicas, effect.AbandonFailover: // simulated replicas have no checksums and no earlier snapshots
+	case effect.VerifyReplicas, effect.PrepareFailover, effect.AbandonFailover:
+		// simulated replicas have no checksums and no earlier snapshots
 		done(nil)
 	case *effect.InspectVolumes:
 		e.Lost = engine.lostVolumes(slices.Clone(e.Volumes))

@@ -21,6 +21,7 @@ import (
 const (
 	promotePause      = 2 * time.Second  // before a node tries again to promote its copy
 	inProgressPause   = time.Hour        // a pause that keeps a promotion or demotion from beginning again while it runs
+	duplicateDelay    = 15 * time.Second // before a node prepares for a failover; an agent that restarts is back by then
 	betterReplicaWait = 30 * time.Second // how long to wait for each node with a better copy that does not promote it
 )
 
@@ -432,7 +433,7 @@ func (m *Manager) hasOrphanedReplica(w *world.World, name string) bool {
 }
 
 // recordSnapshotTime reads the snapshot time of this node's copies, and whether they are damaged, and writes both to their records.
-// Every node can then tell users how old the copies are.
+// Every node can then tell users how old the copies are. It then prepares for a failover.
 func (f *volumeFlow) recordSnapshotTime(a action.RecordSnapshotTime) {
 	m := f.m
 	onDisk := &effect.ReadSnapshotTime{Volumes: a.Volumes}
@@ -460,4 +461,22 @@ func (f *volumeFlow) recordSnapshotTime(a action.RecordSnapshotTime) {
 		records = append(records, &next)
 	}
 	_, _ = f.StoreVolumes(records...) // even if too few nodes store the records, the local table has them
+
+	f.prepareFailover(a.VolumeGroup)
+}
+
+// prepareFailover has the snapshots of this node's copies saved while the primary is unreachable, so that tasks need not wait for that.
+func (f *volumeFlow) prepareFailover(group record.VolumeGroup) {
+	if err := f.Do(effect.Pause{For: duplicateDelay}); err != nil {
+		return
+	}
+
+	w := f.m.host.World(f.Now)
+	if !f.m.hasOrphanedReplica(w, group.Volumes[0]) || w.LacksPrimary(group.Volumes[0]) || !qualifiesForFailover(w, group) {
+		return
+	}
+	if err := f.Do(effect.PrepareFailover{Volumes: group.Volumes}); err != nil {
+		f.m.log.WithError(err).WithField("volumes", strings.Join(group.Volumes, ", ")).
+			Info("the snapshots were not saved ahead of a failover")
+	}
 }

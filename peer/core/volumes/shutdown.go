@@ -78,8 +78,8 @@ func (m *Manager) SendLastUpdate(group record.VolumeGroup) *flow.Flow {
 
 func (f *volumeFlow) sendLastUpdate(group record.VolumeGroup) error {
 	m := f.m
-	if slices.ContainsFunc(group.Volumes, m.isFinishingMove) {
-		return errors.New("the volume is moving to another node")
+	if slices.ContainsFunc(group.Volumes, m.isFinishingMove) || m.isHeld(group) {
+		return errors.New("the volume is being moved or replaced")
 	}
 
 	// A periodic update may be running, and keeps its own state.

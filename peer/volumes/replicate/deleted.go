@@ -7,7 +7,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -174,7 +173,8 @@ func (rep *Replicator) PlanDeletion(ctx context.Context, volume string, anonymou
 	if hasCompleteReplica(parent) {
 		ctx, cancel := context.WithTimeout(ctx, measureWait)
 		defer cancel()
-		plan.KeepsSnapshots = rep.cfg.Trash.FitsDuplicate(ctx, replicaPath(parent))
+		times, _ := listSnapshots(parent) // no duplicate matches an empty list
+		plan.KeepsSnapshots = rep.hasDuplicate(volume, files, times) || rep.cfg.Trash.FitsDuplicate(ctx, replicaPath(parent))
 	}
 	return plan, nil
 }
@@ -378,49 +378,4 @@ func (rep *Replicator) SettledSnapshots(ctx context.Context, volume string) ([]t
 		})
 	})
 	return rep.Snapshots(ctx, volume)
-}
-
-// ErrNoSpaceForDuplicate is the error of [Replicator.SaveSnapshots] if the duplicate would make the disk low.
-var ErrNoSpaceForDuplicate = errors.New("the disk has too little space for a duplicate")
-
-// SaveSnapshots duplicates the replica of entry.Volume into the trash. The duplicate shares none of the current files, so a promotion
-// takes no longer than without it.
-func (rep *Replicator) SaveSnapshots(ctx context.Context, entry trash.Entry) error {
-	files, err := rep.cfg.Engine.VolumeFiles(ctx, entry.Volume)
-	if err != nil {
-		return err
-	}
-	parent, err := paths.Open(files.Dir)
-	if err != nil {
-		return err
-	}
-	defer parent.Close()
-
-	// An earlier attempt at the move may have left a duplicate. It is redundant while the replica still reaches as far back.
-	times, err := listSnapshots(parent)
-	if err != nil {
-		return err
-	}
-	for _, earlier := range rep.cfg.Trash.List() {
-		if earlier.Kind != entry.Kind || earlier.Volume != entry.Volume {
-			continue
-		}
-		if saved := DeletedSnapshots(earlier); len(saved) > 0 && slices.ContainsFunc(times, saved[0].Equal) {
-			_ = rep.cfg.Trash.Purge(erase.Scratch, earlier.Name) // otherwise it expires
-		}
-	}
-
-	if !rep.cfg.Trash.FitsDuplicate(ctx, replicaPath(parent)) {
-		return ErrNoSpaceForDuplicate
-	}
-	return rep.cfg.Trash.Add(entry, files, func(entry *trash.Entry) error {
-		staging := entry.Path(paths.PartialDir)
-		err := paths.InCommonRoot(replicaPath(parent), staging, func(root *os.Root, from, to string) error {
-			return snapshot.Duplicate(ctx, root, from, to)
-		})
-		if err != nil {
-			return err
-		}
-		return dirsync.RenameDir(staging, entry.Path(trash.Replica))
-	})
 }

@@ -35,8 +35,8 @@ type PromoteOptions struct {
 	AcceptDamage bool // a user accepts the replicas even if files are damaged or missing
 }
 
-// Promote turns the replicas of a volume group into plain volumes for a failover to this node, and returns their snapshot time. Their
-// older snapshots are out of reach from then on, unless [Replicator.AbandonFailover] or the next update by a primary brings them back. If
+// Promote turns the replicas of a volume group into plain volumes for a failover to this node, and returns their snapshot time. It
+// saves their snapshots first. [Replicator.AbandonFailover] or the next update by a primary turns the volumes into replicas again. If
 // Promote fails or the node crashes, SnapshotTime still returns the same time, and Promote can be called again, until a task has changed
 // the data.
 func (rep *Replicator) Promote(ctx context.Context, volumes []string) (time.Time, error) {
@@ -64,6 +64,20 @@ func (rep *Replicator) PromoteWith(ctx context.Context, volumes []string, opts P
 		if err := rep.openForPromotion(ctx, group, name); err != nil {
 			return snapshotTime, err
 		}
+	}
+	if err := rep.commitOrAbort(group.stores); err != nil {
+		return snapshotTime, err
+	}
+	if err := rep.checkDamage(ctx, group); err != nil {
+		return snapshotTime, err
+	}
+
+	limited, cancel := context.WithTimeout(ctx, duplicateWait)
+	defer cancel()
+	allowDuplicates := rep.awaitDuplicates(limited, names)
+	defer allowDuplicates()
+	if !opts.Planned && rep.cfg.KeepSnapshots != nil { // a planned move has saved them while its tasks ran
+		rep.keepSnapshots(limited, names)
 	}
 	return snapshotTime, rep.promoteOpened(ctx, group)
 }
@@ -118,18 +132,11 @@ func (rep *Replicator) openForPromotion(ctx context.Context, group *promotion, n
 	return nil
 }
 
-// promoteOpened checks the replicas of a group for damage, and installs them as the data of their volumes.
-// The caller must hold the locks of the volumes.
+// promoteOpened installs the replicas of a group as the data of their volumes. The caller must hold the locks of the volumes.
 func (rep *Replicator) promoteOpened(ctx context.Context, group *promotion) error {
 	rep.changing.RLock()
 	defer rep.changing.RUnlock()
 
-	if err := snapshot.CommitOrAbort(group.stores); err != nil {
-		return err
-	}
-	if err := rep.checkDamage(ctx, group); err != nil {
-		return err
-	}
 	for i, parent := range group.parents {
 		if err := rep.recordPromotion(group.volumes[i], parent, group.options); err != nil {
 			return err
@@ -172,14 +179,11 @@ func (rep *Replicator) checkDamage(ctx context.Context, group *promotion) error 
 	return nil
 }
 
-// recordPromotion announces that the older snapshots of a replica will be dropped, and saves when and for whom it is promoted.
+// recordPromotion saves when and for whom a replica is promoted.
 func (rep *Replicator) recordPromotion(name string, parent *paths.Parent, opts PromoteOptions) error {
 	replica, err := loadReplicaInfo(parent)
 	if err != nil {
 		return err
-	}
-	if replica.status == complete {
-		rep.notifyHistoryEnds(name, parent)
 	}
 
 	cluster := rep.volumeInfo(name)

@@ -128,21 +128,8 @@ func (rep *Replicator) detach(ctx context.Context, name string, parent *paths.Pa
 		return err
 	}
 
-	rep.notifyHistoryEnds(name, parent)
-	return store.Detach()
-}
-
-// notifyHistoryEnds warns users that a replica's older snapshots are about to be deleted. It does nothing if there are
-// none.
-func (rep *Replicator) notifyHistoryEnds(name string, parent *paths.Parent) {
-	times, _ := listSnapshots(parent) // there is no event if the snapshots cannot be listed
-	if len(times) <= 1 {
-		return
+	if times, _ := listSnapshots(parent); len(times) > 1 { // there is no event if the snapshots cannot be listed
+		rep.notify(name, api.EventVolumeHistory, "this copy is being set aside, without its %d earlier snapshots", len(times)-1)
 	}
-
-	earlierCount := len(times) - 1
-	oldest := times[0]
-	rep.notify(name, api.EventVolumeHistory,
-		"this copy is becoming the primary, so its %d earlier snapshots since %s will be deleted",
-		earlierCount, oldest.Format(time.RFC3339))
+	return store.Detach()
 }

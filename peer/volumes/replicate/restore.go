@@ -16,8 +16,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Snapshots returns the times of the snapshots of a volume that [Replicator.Restore] can restore on this node, the oldest first. It
-// returns none if this node has no complete replica.
+// Snapshots returns the times of the snapshots in this node's replica of a volume, the oldest first. It returns none if this node has no
+// complete replica.
 func (rep *Replicator) Snapshots(ctx context.Context, volume string) ([]time.Time, error) {
 	parent, err := rep.openParent(ctx, volume)
 	if errors.Is(err, runtime.ErrNoVolume) {
@@ -54,14 +54,14 @@ func (rep *Replicator) OnSameDisk(ctx context.Context, volume, as string) (api.V
 	return aside.OnSameDisk(files, as), err
 }
 
-// Restore fills the empty volume newVolume with a snapshot from this node's replica of volume. The replica can be
+// Restore fills the empty volume newVolume with a snapshot from this node's history of volume. The replica can be
 // updated meanwhile. The caller must have created newVolume as [Replicator.OnSameDisk] defines it.
 func (rep *Replicator) Restore(ctx context.Context, volume, newVolume string, at time.Time) error {
-	sourceFiles, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
+	sourceDir, err := rep.snapshotSource(ctx, volume, at)
 	if err != nil {
 		return err
 	}
-	return rep.restoreFrom(ctx, sourceFiles.Dir, newVolume, at)
+	return rep.restoreFrom(ctx, sourceDir, newVolume, at)
 }
 
 // restoreFrom is like Restore, for the replica next to a data directory.

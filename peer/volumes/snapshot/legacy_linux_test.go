@@ -117,6 +117,25 @@ func TestReleasedUntouched(t *testing.T) {
 	}
 }
 
+// TestReleasedDuplicate restores from the duplicate of such a replica, after a task has overwritten the files of the original.
+func TestReleasedDuplicate(t *testing.T) {
+	dir := released(t)
+	for _, name := range []string{"copy-both", "copy-5-0"} {
+		testkit.Must(t, snapshot.Duplicate(t.Context(), openRoot(t, dir), name, name+"-duplicate"))
+		testkit.Must(t, os.Link(filepath.Join(dir, name+".past"), filepath.Join(dir, name+"-duplicate.past")))
+		promoted, err := filepath.Glob(filepath.Join(dir, name, "files", "*"))
+		testkit.Must(t, err)
+		for _, file := range promoted {
+			testkit.Must(t, os.WriteFile(file, []byte("overwritten"), 0o600))
+		}
+
+		r, listed := releasedRig(t, filepath.Join(dir, name+"-duplicate"))
+		r.wantBack(listed...)
+		r.wantBack(r.snapshots()...)
+		testkit.Must(t, r.open())
+	}
+}
+
 // TestReleasedAges wants the snapshots of a release to stay for a week from the upgrade on.
 func TestReleasedAges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -59,7 +59,7 @@ func (b *Bin) WhyFinal(ctx context.Context, files runtime.VolumeFiles, dirs []st
 	return "", err
 }
 
-// FitsDuplicate reports whether a second copy of a directory is known to fit on its disk without making that low.
+// FitsDuplicate reports whether a second copy of a directory is known to fit on its disk, and would not be evicted at once.
 func (b *Bin) FitsDuplicate(ctx context.Context, dir string) bool {
 	room, err := b.cfg.Room(dir)
 	if err != nil {
@@ -68,7 +68,7 @@ func (b *Bin) FitsDuplicate(ctx context.Context, dir string) bool {
 	fits := func(size int64) bool {
 		after := room
 		after.Free -= size
-		return !isLow(after)
+		return wouldKeep(nil, api.Bytes(size), after)
 	}
 	if fits(room.Size - room.Free) { // everything on the disk would fit, so spare the walk
 		return true

@@ -84,6 +84,10 @@ type Entry struct {
 	Job       string    `json:"job,omitempty"`    // the job that asked for those copies, or whose anonymous volume this was
 	MountPath string    `json:"path,omitempty"`   // where Job mounted the anonymous volume
 
+	// These describe a duplicate of a copy, which has the kind [api.DeletedKindSnapshots].
+	VolumeIncarnation int64 `json:"volume_incarnation,omitempty"` // the engine's label of the volume; 0.9.0 has not stored it
+	ForFailover       bool  `json:"for_failover,omitempty"`       // the duplicate is not needed if the primary returns instead
+
 	// RestoringAs and Incarnation identify the volume that an unfinished restore has created.
 	RestoringAs string `json:"restoring_as,omitempty"`
 	Incarnation int64  `json:"incarnation,omitempty"`
