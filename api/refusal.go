@@ -34,6 +34,9 @@ func (r Risks) With(codes ...WarningCode) Risks {
 	return Risks(strings.TrimPrefix(string(r), ","))
 }
 
+// Has reports whether the list has the code.
+func (r Risks) Has(code WarningCode) bool { return slices.Contains(r.codes(), code) }
+
 func (r Risks) codes() (codes []WarningCode) {
 	for code := range strings.SplitSeq(string(r), ",") {
 		if code != "" {
@@ -46,7 +49,7 @@ func (r Risks) codes() (codes []WarningCode) {
 // Refusal returns the error for the first of a write's risks that needs to be accepted and is not, or nil if there is none.
 func (o WriteOptions) Refusal(risks []Warning) error {
 	for _, risk := range risks {
-		if !risk.Code.IsRefusal() || slices.Contains(o.Accept.codes(), risk.Code) {
+		if !risk.Code.IsRefusal() || o.Accept.Has(risk.Code) {
 			continue
 		}
 

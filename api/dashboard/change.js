@@ -124,17 +124,16 @@ async function changeProject(project, verb, button, effect) {
 /** Writes a word for a shell. @param {string} word */
 const quote = (word) => /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
-/** Returns the warnings of a dry run about tasks that would not get their newest data. @param {any} job @returns {string[]} */
-function dataWarnings(job) {
-  /** @type {any[]} */
-  const effects = job.plan?.data || [];
-  return effects.filter((d) => d.effect === 'other' || d.effect === 'barred').map((d) => d.detail + (d.hint ? ': ' + d.hint : ''));
-}
+/** Returns the warnings of a dry run. @param {any} job @returns {string[]} */
+const warningsOf = (job) => (job.warnings || []).map((/** @type {any} */ w) => (w.detail || w.code) + (w.hint ? ': ' + w.hint : ''));
 
-/** Returns all warnings of a dry run, each once. @param {any} job @returns {string[]} */
-function warningsOf(job) {
-  const others = (job.warnings || []).filter((/** @type {any} */ w) => w.code !== 'other_data' && w.code !== 'data_barred');
-  return [...dataWarnings(job), ...others.map((/** @type {any} */ w) => (w.detail || w.code) + (w.hint ? ': ' + w.hint : ''))];
+/** The refusals that a user can override in a dialog. A dry run accepts them, and so returns them as warnings. */
+const overridable = ['other_data', 'project_changed', 'other_origin'];
+
+/** Returns the query for a write whose dry run the user has confirmed. @param {any} planned */
+function confirmedQuery(planned) {
+  const codes = overridable.filter((code) => planned.warnings.some((/** @type {any} */ w) => w.code === code));
+  return codes.length ? '?accept=' + codes : '';
 }
 
 /** Says what a dry run has found. @param {any} job @returns {string[]} */

@@ -73,13 +73,14 @@ async function previewEdit(form, preview) {
   }
   if (!review.job) return;
 
-  const planned = await putJob(name, review, '?dry_run=true');
+  const planned = await putJob(name, review, '?dry_run=true&accept=' + overridable);
   planned.warnings.unshift(...warningsIn(answer));
   if (planned.plan.action === 'replace' && !planned.schedule && !planned.warnings.some((/** @type {any} */ w) => w.code === 'work_repeated')) {
     planned.warnings.push({ detail: 'saving starts a new run of all tasks, even if the job is stopped or complete' });
   }
   preview.append(...previewOf(planned, false));
-  return { review, risks: [...warningsOf(planned), ...tellPlan({ plan: { slots: planned.plan.slots.filter(isUnplaced) } }, [])] };
+  const risks = [...warningsOf(planned), ...tellPlan({ plan: { slots: planned.plan.slots.filter(isUnplaced) } }, [])];
+  return { review, risks, query: confirmedQuery(planned) };
 }
 
 const isUnplaced = (/** @type {any} */ slot) => (slot.action === 'create' || slot.action === 'move') && !slot.node;
@@ -107,7 +108,7 @@ addEventListener('submit', async (e) => {
     const edit = await previewEdit(form, preview);
     if (edit && saves && form.isConnected && await confirmRisks(`Save ${name}?`, 'Save anyway', edit.risks)) {
       isSent = true;
-      const job = await putJob(name, edit.review);
+      const job = await putJob(name, edit.review, edit.query);
       dropDraft(form);
       say(job.durability ? `Saved ${name}, but too few nodes have stored it yet.` : `Saved ${name}.`);
       go('?job=' + name);

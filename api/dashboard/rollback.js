@@ -45,6 +45,9 @@ function confirmRollback(r) {
     label.prepend(choice);
     return label;
   });
+  const withoutData = Object.assign(document.createElement('input'), { type: 'checkbox', onchange: look });
+  const override = element('label', ' Start without the latest data.');
+  override.prepend(withoutData);
   const { box, form, act, cancel, problem } = openDialog(r.title, 'Roll back', element('p', r.warning || '', 'bad'), state, notes, plan, ...labels, element('p', 'Equivalent command:'), command);
   const chosen = () => choices.filter((choice) => choice.checked).map((choice) => choice.value);
   const body = () => chosen().length ? { ...r.body, with_image: chosen() } : r.body;
@@ -55,11 +58,14 @@ function confirmRollback(r) {
     reading.abort();
     const { signal } = reading = new AbortController();
     command.textContent = r.command + (chosen().length ? ' --with-image ' + chosen().join(',') : '');
+    if (withoutData.checked) command.textContent += ' --without-data';
     state.textContent = 'Previewing changes …';
     problem.textContent = '';
     act.disabled = true;
     try {
-      const code = await runCommand(r.path + '?dry_run=true', body(), signal, { stderr: notes, stdout: plan });
+      const query = '?dry_run=true' + (withoutData.checked ? '&accept=other_data' : '');
+      const code = await runCommand(r.path + query, body(), signal, { stderr: notes, stdout: plan });
+      if (code && notes.textContent?.includes('accept=other_data')) plan.after(override); // the refusal names its override
       state.textContent = 'Nothing has changed yet. Dry run output:';
       if (code) problem.textContent = `The dry run failed (exit code ${code}).`;
       act.disabled = false;
@@ -70,14 +76,14 @@ function confirmRollback(r) {
 
   form.onsubmit = async (e) => {
     e.preventDefault();
-    for (const choice of choices) choice.disabled = true;
+    for (const choice of [...choices, withoutData]) choice.disabled = true;
     act.disabled = act.hidden = plan.hidden = true;
     cancel.textContent = 'Close';
     cancel.focus();
     state.textContent = 'Rolling back. The rollback continues if you close this dialog.';
     problem.textContent = '';
     try {
-      const code = await runCommand(r.path, body(), reading.signal, { stderr: notes });
+      const code = await runCommand(r.path + (withoutData.checked ? '?accept=other_data' : ''), body(), reading.signal, { stderr: notes });
       state.textContent = code ? '' : 'Done.';
       if (code) problem.textContent = `The rollback failed (exit code ${code}).`;
     } catch (e) {

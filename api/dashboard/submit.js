@@ -178,13 +178,12 @@ addEventListener('submit', async (e) => {
     const body = converted ? await converted.text() : JSON.stringify(jobOf(form));
 
     // The check before a run needs no registry.
-    const planned = await postJob(body, '?dry_run=true', isDry ? {} : { 'Orch-Digest': 'keep' });
-    if (/:\s*"\(hidden\)"/.test(body)) throw new Error('A new job has no stored values. Replace each (hidden) with the value.');
+    const planned = await postJob(body, '?dry_run=true&accept=' + overridable, isDry ? {} : { 'Orch-Digest': 'keep' });
     if (converted) planned.warnings.unshift(...warningsIn(converted));
 
     if (!isDry && await confirmRisks(`Run ${planned.name}?`, 'Run anyway', warningsOf(planned))) {
       isSent = true;
-      const job = await postJob(body);
+      const job = await postJob(body, confirmedQuery(planned));
       say(job.durability ? `Created ${job.name}, but too few nodes have stored it yet.` : `Created ${job.name}.`);
       go('?job=' + encodeURIComponent(job.name));
     } else if (mine === edits) {

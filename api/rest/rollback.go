@@ -17,7 +17,7 @@ var (
 	rollBackJob = route{
 		id: "rollBackJob", method: "POST", path: "/v1/jobs/{name}/rollback",
 		rights: rights{read: no, deploy: ownJobs},
-		query:  []parameter{dryRunParam},
+		query:  []parameter{dryRunParam, acceptParam},
 		in:     jobRollback{}, example: `{"version":"3"}`, optional: true,
 		out: api.ExecEntry{}, media: textOrLines, handle: (*Server).rollBackJob,
 		fails: []api.Code{api.JobNotFound, api.NotSupported, api.TooMany},
@@ -26,7 +26,7 @@ var (
 	rollBackProject = route{
 		id: "rollBackProject", method: "POST", path: "/v1/projects/{name}/rollback",
 		rights: rights{read: no, deploy: ownProject},
-		query:  []parameter{dryRunParam},
+		query:  []parameter{dryRunParam, acceptParam},
 		in:     projectRollback{}, example: `{"release":12,"with_image":["db"]}`, optional: true,
 		out: api.ExecEntry{}, media: textOrLines, handle: (*Server).rollBackProject,
 		fails: []api.Code{api.NotSupported, api.TooMany},
@@ -53,7 +53,9 @@ type Rollback struct {
 	Release   int      // target project release; 0 selects the last good release before the newest
 	WithImage []string // services whose images are rolled back even though they have stored data
 	DryRun    bool
-	Key       string // the idempotency key of a job's rollback, or ""
+	// WithoutData lets tasks start without their newest data.
+	WithoutData bool
+	Key         string // the idempotency key of a job's rollback, or ""
 
 	Dial           DialFunc // connects to the Server with the permissions of the client that requested the rollback
 	Stdout, Stderr io.Writer
@@ -99,6 +101,8 @@ func (s *Server) rollBack(w http.ResponseWriter, r *http.Request, call Rollback)
 	if err != nil {
 		return err
 	}
+	call.WithoutData = api.Risks(r.URL.Query().Get(acceptParam.name)).Has(api.WarnOtherData)
+
 	out := &execWriter{w: w, rc: http.NewResponseController(w), json: acceptsLines(r)}
 	ctx, done, err := s.beginStream(r.WithContext(context.WithoutCancel(r.Context())), out.rc)
 	if err != nil {

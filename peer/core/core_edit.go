@@ -57,7 +57,10 @@ func (c *Core) DryRun(ch change.Change, search *policy.Search, now time.Time) (a
 	if next == nil {
 		next = old // the job is unchanged
 	} else {
-		risks = warnings.Write{Old: old, Next: next, Sent: ch.Spec(), World: func() *world.World { return w }}.Warnings()
+		risks, err = warnings.Write{Old: old, Next: next, Sent: ch.Spec(), World: func() *world.World { return w }}.Check(ch.Options)
+		if err != nil {
+			return api.Job{}, nil, err
+		}
 	}
 
 	var scheduleStatus *api.Status

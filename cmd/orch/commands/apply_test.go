@@ -186,7 +186,7 @@ func TestApplyWarnsOfProjectsAndSecrets(t *testing.T) {
 	withJobFile(t, peertest.Options{Nodes: 1}, func(t *testing.T, r *applyRig) {
 		r.apply(webFile+"secrets: [{secret: key}]", "--dry-run", exit.Done, `the secret "key" does not exist`)
 		r.apply(webFile+"labels: {orch.project: shop}", "", exit.Done)
-		r.apply(webFile, "--dry-run", exit.Done, "web leaves project shop", "labels: {orch.project: shop}")
+		r.apply(webFile, "--dry-run", exit.Refused, "job web belongs to project shop", "orch update --project")
 
 		r.orch("update -l orch.origin=example.com/shop web", exit.Done)
 		r.orch("run -f "+clitest.Save(t, webFile), exit.Refused, "edit its Compose file")
@@ -262,7 +262,6 @@ func TestMistakesWithJobFiles(t *testing.T) {
 		"invalid.yaml":  "name: a\nimage: app:1\n---\n" + webFile + "pull: often\n",
 		"nameless.yaml": "image: app:1\n",
 		"command.yaml":  "name: a\ncommand: [sleep, 1d]\n",
-		"hidden.yaml":   webFile + "env: {KEY: (hidden)}\n",
 		"list.json":     `[{"name": "a", "image": "app:1"}, {"name": "b", "imge": "app:1"}]`,
 		"empty.json":    "[]",
 	} {
@@ -278,7 +277,6 @@ func TestMistakesWithJobFiles(t *testing.T) {
 		"apply -f invalid.yaml":         "line 6 for pull",
 		"apply -f nameless.yaml":        "nameless.yaml: missing name",
 		"apply -f command.yaml":         "driver: process",
-		"apply -f hidden.yaml":          "the value of KEY is the placeholder",
 		"apply -f list.json":            "list.json, item 2: ",
 		"apply -f empty.json":           "the list of jobs is empty",
 		"run -f command.yaml":           "driver: process",
@@ -295,14 +293,13 @@ func TestMistakesWithJobFiles(t *testing.T) {
 func TestIgnoredInputIsReported(t *testing.T) {
 	t.Chdir(t.TempDir())
 	testkit.Write(t, "a.yaml", "name: a\nimage: app:1\nenv: {PW: '${PASSWORD}'}\n")
-	testkit.Write(t, "b.yaml", "name: b\nimage: app:1\ngeneration: 7\nenv: {KEY: (hidden)}\n")
+	testkit.Write(t, "b.yaml", "name: b\nimage: app:1\ngeneration: 7\n")
 
 	for line, want := range map[string]string{
 		"apply -d -f a.yaml":                           "${PASSWORD}",
 		"run -d -f a.yaml":                             "${PASSWORD}",
 		"run -d -f a.yaml -f b.yaml":                   "-f a.yaml: ignored",
 		"run -d -f b.yaml":                             "b.yaml: ignoring read-only fields: generation",
-		"run -d --name c -f b.yaml":                    "the value of KEY is the placeholder",
 		"run -d --like web -f a.yaml ls":               "--file is ignored with --like",
 		"update -d web --pause --resume":               "--resume is ignored",
 		"update -d web --entrypoint a --entrypoint-rm": "--entrypoint-rm is ignored",

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -23,7 +24,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
 
-// A parityCase is one input, as a command and as an HTTP request. Each is sent to a cluster of its own.
+// A parityCase is a command for which the node has a warning or a refusal. Package warnings tests the checks themselves.
 //
 // In a command line, the text after " <<< " is a Compose file for the project shop. A line of setup may also be a request.
 type parityCase struct {
@@ -32,14 +33,7 @@ type parityCase struct {
 
 	command string
 	exit    int
-
-	// Request is "METHOD PATH [BODY]". The body of a PUT has only the fields that replace those of the stored job, if there is one.
-	request string
-	status  int             // the default is 200
-	warning api.WarningCode // the code of the finding, if the request succeeds
-	refusal api.Code        // the code of the finding, if it fails
-
-	finding string // the command prints it exactly once, and the detail of the warning or error contains it
+	finding string // the command prints it exactly once
 }
 
 const (
@@ -55,39 +49,17 @@ var parityCases = map[string]parityCase{
 		nodes:   2,
 		setup:   []string{"run --name db -v data:/data --copies 1 --copy-every 10s db:1"},
 		command: "update db --copies 0",
-		request: `PUT /v1/jobs/db {"copies":0,"copy_every":null}`,
-		warning: api.WarnCopiesDeleted, finding: "volume data will lose 1 of its copies",
+		finding: "volume data will lose 1 of its copies",
 	},
 	"mistyped volume": {
 		setup:   []string{"run --name db -v data:/data db:1"},
 		command: "update db -v dtaa:/data",
-		request: `PUT /v1/jobs/db {"volumes":[{"type":"volume","source":"dtaa","target":"/data"}]}`,
-		warning: api.WarnDataLeft, finding: "db.0 no longer uses volume data, which stays on node n0",
-	},
-	"replica of a database": {
-		setup:   []string{"run --name pg" + postgresOnApp},
-		command: "scale -d pg=2",
-		request: `POST /v1/jobs/pg/scale {"replicas":2}`,
-		warning: api.WarnSecondWriter, finding: serversText,
-	},
-	"database under a second name": {
-		setup:   []string{"run --project shop --name shop-db" + postgresOnApp},
-		command: "run -d --project shop --name shop-pg" + postgresOnApp,
-		request: `PUT /v1/jobs/shop-pg {"image":"postgres:17","labels":{"orch.project":"shop"},` +
-			`"volumes":[{"type":"volume","source":"app","target":"/var/lib/postgresql/data"}]}`,
-		status: 201, warning: api.WarnSecondWriter, finding: "jobs shop-pg and shop-db would run two database servers",
+		finding: "db.0 no longer uses volume data, which stays on node n0",
 	},
 	"replicas that share uploads": {
 		setup:   []string{"run --name web -v uploads:/uploads app:1"},
 		command: "update web --replicas 3",
-		request: `PUT /v1/jobs/web {"replicas":3}`,
-		warning: api.WarnSharedData, finding: "the tasks of job web share the volume uploads",
-	},
-	"removal of a volume in use": {
-		setup:   []string{"run --name db -v data:/data db:1"},
-		command: "volume rm data", exit: exit.Error,
-		request: "DELETE /v1/volumes/data",
-		status:  409, refusal: api.VolumeInUse, finding: "volume data is used by db",
+		finding: "the tasks of job web share the volume uploads",
 	},
 	"volumes on two nodes": {
 		nodes: 2,
@@ -97,22 +69,14 @@ var parityCases = map[string]parityCase{
 			"rm a b",
 		},
 		command: "run -d --name db -v va:/a -v vb:/b db:1",
-		request: `PUT /v1/jobs/db {"image":"db:1","volumes":[` +
-			`{"type":"volume","source":"va","target":"/a"},{"type":"volume","source":"vb","target":"/b"}]}`,
-		status: 201, warning: api.WarnDataSplit, finding: "cannot start, because volume va is on node n0 and volume vb is on node n1",
+		`{"type":"volume","source":"va","target":"/a"},{"type":"volume","source":"vb","target":"/b"}]}`,
+		finding: "cannot start, because volume va is on node n0 and volume vb is on node n1",
 	},
 	"volume of another project": {
 		setup:   []string{"run --project shop_db --name old -v shop_db_data:/data app:1", "rm old"},
 		command: "deploy <<< {services: {db: {image: 'db:1', volumes: ['db_data:/data']}}, volumes: {db_data: {}}}",
-		request: `PUT /v1/jobs/shop-db {"image":"db:1","labels":{"orch.project":"shop"},` +
-			`"volumes":[{"type":"volume","source":"shop_db_data","target":"/data"}]}`,
-		status: 201, warning: api.WarnForeignVolume, finding: "db uses the volume shop_db_data of project shop_db",
-	},
-	"network volume": {
-		command: "run -d --name db --mount source=nfs,target=/data,volume-opt=type=nfs,volume-opt=o=addr=nas,volume-opt=device=:/db db:1",
-		request: `PUT /v1/jobs/db {"image":"db:1","volumes":[` +
-			`{"type":"volume","source":"nfs","target":"/data","options":{"type":"nfs","o":"addr=nas","device":":/db"}}]}`,
-		status: 201, warning: api.WarnNetworkVolume, finding: "job db writes to the network volume nfs",
+		`"volumes":[{"type":"volume","source":"shop_db_data","target":"/data"}]}`,
+		finding: "db uses the volume shop_db_data of project shop_db",
 	},
 	"drain of a directory": {
 		nodes: 2,
@@ -121,8 +85,7 @@ var parityCases = map[string]parityCase{
 			"run --name db --mount source=data,target=/data,volume-opt=type=none,volume-opt=o=bind,volume-opt=device=/srv/db db:1",
 		},
 		command: "node drain -d n0",
-		request: "POST /v1/nodes/n0/drain",
-		status:  202, warning: api.WarnStaleDirectory, finding: "/srv/db on n0 will be outdated or empty",
+		finding: "/srv/db on n0 will be outdated or empty",
 	},
 	"leftover step": {
 		setup: []string{
@@ -130,48 +93,22 @@ var parityCases = map[string]parityCase{
 			"!deploy <<< {services: {db: {image: 'db:1', volumes: ['data:/data'], pre_start: [{command: fail}]}}, volumes: {data: {}}}",
 		},
 		command: "restart shop-db-pre-start", exit: exit.Refused,
-		request: "POST /v1/jobs/shop-db-pre-start/restart",
-		warning: api.WarnStepBlocked, finding: "this pre_start step would write to shop_data while job shop-db uses it",
-	},
-	"omitted allow": {
-		setup:   []string{"deploy -d <<< services: {web: {image: 'app:1', x-orch-domains: ['a.lan,allow=10.0.0.0/8']}}"},
-		command: "deploy -d <<< services: {web: {image: 'app:1', x-orch-domains: [a.lan]}}", exit: exit.Refused,
-		request: `PUT /v1/jobs/shop-web {"domains":[{"name":"a.lan"}]}`,
-		status:  409, refusal: api.GuardLost, finding: "a.lan is protected by allow=10.0.0.0/8",
+		finding: "this pre_start step would write to shop_data while job shop-db uses it",
 	},
 	"removed guard of another job": {
 		setup:   []string{guardedWiki, "run -d --name api --domain a.lan/api app:1"},
 		command: "rm wiki", exit: exit.Refused,
-		request: "DELETE /v1/jobs/wiki",
-		status:  409, refusal: api.GuardLost, finding: "a.lan/api is protected by allow=10.0.0.0/8",
+		finding: "a.lan/api is protected by allow=10.0.0.0/8",
 	},
 	"bypassed guard": {
 		setup:   []string{guardedWiki},
 		command: "run --name api -p 8080:80 --domain a.lan/api app:1",
-		request: `PUT /v1/jobs/api {"image":"app:1","ports":[{"published":8080,"target":80}],"domains":[{"name":"a.lan","path":"/api"}]}`,
-		status:  201, warning: api.WarnDomainAccess, finding: "job api also publishes port 8080, which bypasses the access rules of a.lan",
-	},
-	"login service scaled to zero": {
-		setup:   []string{loginService, wikiWithLogin},
-		command: "scale login=0",
-		request: `POST /v1/jobs/login/scale {"replicas":0}`,
-		warning: api.WarnLoginMissing, finding: lostLogin,
+		finding: "job api also publishes port 8080, which bypasses the access rules of a.lan",
 	},
 	"login service stopped": {
 		setup:   []string{loginService, wikiWithLogin},
 		command: "stop login",
-		request: "POST /v1/jobs/login/stop",
-		warning: api.WarnLoginMissing, finding: lostLogin,
-	},
-	"taken name": {
-		setup: []string{
-			"run -d --project shop --name shop-db app:1",
-			"run -d --project infra --name infra-pg --network shared --network-alias db app:1",
-			"run -d --project wiki --name wiki-app --network shared app:1",
-		},
-		command: "update -d shop-db --network shared",
-		request: `PUT /v1/jobs/shop-db {"labels":{"orch.project":"shop","orch.networks":"shared"}}`,
-		warning: api.WarnNameTaken, finding: "job shop-db takes the name db from job infra-pg",
+		finding: lostLogin,
 	},
 	"lost internal network": {
 		setup: []string{
@@ -179,55 +116,47 @@ var parityCases = map[string]parityCase{
 			"run --name mark --network proxy -l orch.internal-networks=proxy app:1",
 		},
 		command: "rm mark",
-		request: "DELETE /v1/jobs/mark",
-		warning: api.WarnEgressChanged, finding: "edge can now reach the LAN and the internet",
+		finding: "edge can now reach the LAN and the internet",
 	},
 	"missing secret": {
 		command: "deploy <<< {services: {web: {image: 'app:1', secrets: [key]}}, secrets: {key: {external: true}}}", exit: exit.NotFound,
-		request: `PUT /v1/jobs/shop-web {"image":"app:1","secrets":[{"secret":"key"}]}`,
-		status:  201, warning: api.WarnSecretMissing, finding: `secret "key" does not exist`,
+		finding: `secret "key" does not exist`,
 	},
 	"placeholder as a value": {
 		setup:   []string{"run --name web -e PW=secret app:1"},
 		command: "apply <<< {name: web, image: 'app:1', env: {PW: (hidden)}}", exit: exit.Usage,
-		request: `PUT /v1/jobs/web {"image":"app:1","env":{"PW":"(hidden)"}}`,
-		warning: api.WarnHiddenValue, finding: "the placeholder (hidden)",
+		finding: "the placeholder (hidden)",
 	},
 	"job of another project": {
 		setup:   []string{"run --project blog --name shop-web app:1"},
 		command: shopWithOneService, exit: exit.Refused,
-		request: `PUT /v1/jobs/shop-web {"labels":{"orch.project":"shop"}}`,
-		warning: api.WarnProjectChanged, finding: "job shop-web already exists and does not belong to project shop",
+		finding: "job shop-web already exists and does not belong to project shop",
 	},
 	"project from elsewhere": {
 		setup:   []string{"run --project shop --name shop-web -l orch.origin=example.com/ann/shop app:1"},
 		command: shopWithOneService, exit: exit.Refused,
-		request: `PUT /v1/jobs/shop-web {"labels":{"orch.project":"shop","orch.origin":"example.com/bob/shop"}}`,
-		warning: api.WarnOtherOrigin, finding: "project shop already exists: it was deployed from example.com/ann/shop",
+		finding: "project shop already exists: it was deployed from example.com/ann/shop",
 	},
 	"locked project": {
 		setup:   []string{shopWithOneService, `POST /v1/projects/shop/lock {"action":"take","by":"ann@laptop","deploy":"K7QW2M4X"}`},
 		command: "deploy --timeout 2s <<< services: {web: {image: 'app:2'}}", exit: exit.Waiting,
-		request: `PUT /v1/jobs/shop-web {"image":"app:2"}`,
-		warning: api.WarnProjectLocked, finding: "ann@laptop",
+		finding: "ann@laptop",
 	},
 	"only canaries": {
 		setup:   []string{"run --name web --replicas 2 app:1"},
 		command: "update web --image app:2 --canary 2", exit: exit.Usage,
-		request: `PUT /v1/jobs/web {"image":"app:2","update":{"canary":2}}`,
-		warning: api.WarnNoCanary, finding: "canary 2 would replace every task: the job has only 2 tasks",
+		finding: "canary 2 would replace every task: the job has only 2 tasks",
 	},
 	"batch job starts over": {
 		setup:   []string{"run -d --name import --type batch app:1"},
 		command: "update -d import -e A=1",
-		request: `PUT /v1/jobs/import {"env":{"A":"1"}}`,
-		warning: api.WarnWorkRepeated, finding: "restarts batch job import from the beginning, repeating 1 task",
+		finding: "restarts batch job import from the beginning, repeating 1 task",
 	},
 }
 
-func TestCommandsAndHTTPFindTheSame(t *testing.T) {
+func TestCommandsPrintEachFindingOnce(t *testing.T) {
 	for name, c := range parityCases {
-		t.Run(name+"/command", func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			c.afterSetup(t, func(r *parityRig) {
 				got := r.command(c.command).Want(r.T, c.exit)
 				if n := strings.Count(got.Err, c.finding); n != 1 {
@@ -235,41 +164,48 @@ func TestCommandsAndHTTPFindTheSame(t *testing.T) {
 				}
 			})
 		})
-		t.Run(name+"/HTTP", func(t *testing.T) { c.afterSetup(t, c.checkRequest) })
 	}
 }
 
-func (c parityCase) checkRequest(r *parityRig) {
-	method, path, body := splitRequest(c.request)
-	writesJob := method == http.MethodPut && c.refusal == ""
-	if method == http.MethodPut {
-		body = r.editedJob(path, body)
-	}
-	if writesJob {
-		c.wantFinding(r.T, r.send(method, path+"?dry_run=true", body), http.StatusOK)
-	}
-
-	got := r.send(method, path, body)
-	c.wantFinding(r.T, got, max(c.status, http.StatusOK))
-	if !writesJob {
-		return
-	}
-
-	// The response is a valid job, and its warnings are not stored.
-	for _, again := range []reply{r.send(method, path, got.body), r.send(http.MethodGet, path, nil)} {
-		if again.status != http.StatusOK || len(again.Warnings) > 0 {
-			r.T.Errorf("after the write: got status %d and %s, want 200 without warnings", again.status, again.body)
+func TestEndingAllJobsOfADomainHasNoWarning(t *testing.T) {
+	parityCase{setup: []string{loginService, wikiWithLogin}}.afterSetup(t, func(r *parityRig) {
+		if got := r.command("rm login wiki").Want(r.T, exit.Done); strings.Contains(got.Err, "warning") {
+			r.T.Errorf("got %q, want no warning", got.Err)
 		}
-	}
+	})
 }
 
-func (c parityCase) wantFinding(t *testing.T, got reply, status int) {
-	t.Helper()
-	isFinding := func(w api.Warning) bool { return w.Code == c.warning && strings.Contains(w.Detail, c.finding) }
-	isRefusal := c.refusal != "" && got.Code == c.refusal && strings.Contains(got.Detail, c.finding)
-	if got.status != status || !isRefusal && !slices.ContainsFunc(got.Warnings, isFinding) {
-		t.Errorf("got status %d and %s\nwant %d and %s%s with %q", got.status, got.body, status, c.warning, c.refusal, c.finding)
-	}
+func TestOverrides(t *testing.T) {
+	const (
+		inBlog = `PUT /v1/jobs/web%s {"image":"app:1","labels":{"orch.project":"blog"}}`
+		hidden = `PUT /v1/jobs/web%s {"image":"app:1","labels":{"orch.project":"blog"},"env":{"PW":"(hidden)"}}`
+	)
+	parityCase{setup: []string{"run --project shop --name web app:1"}}.afterSetup(t, func(r *parityRig) {
+		for _, step := range []struct {
+			request, query string
+			status         int
+			code           api.Code
+		}{
+			{inBlog, "?dry_run=true", http.StatusConflict, api.ProjectChanged},
+			{inBlog, "", http.StatusConflict, api.ProjectChanged},
+			{inBlog, "?accept=everything", http.StatusUnprocessableEntity, api.Invalid},
+			{inBlog, "?accept=other_data,project_changed", http.StatusOK, ""},
+			{hidden, "", http.StatusUnprocessableEntity, api.HiddenValue},
+			{hidden, "?accept=hidden_value", http.StatusOK, ""},
+		} {
+			request := fmt.Sprintf(step.request, step.query)
+			if got := r.send(splitRequest(request)); got.status != step.status || got.Code != step.code {
+				r.T.Errorf("%s: got status %d and %s, want %d %s", request, got.status, got.body, step.status, step.code)
+			}
+			r.Pass(10 * time.Second)
+		}
+
+		// What is already stored holds nothing up, and neither does what the user names.
+		for _, line := range []string{"scale web=2", "restart web", "update web --project shop -e PW=secret", "rollback web"} {
+			r.command(line).Want(r.T, exit.Done)
+			r.Pass(10 * time.Second)
+		}
+	})
 }
 
 func TestOrdinaryRequestsHaveNoWarnings(t *testing.T) {
@@ -350,7 +286,6 @@ type reply struct {
 
 	Warnings []api.Warning
 	Code     api.Code
-	Detail   string
 }
 
 // send makes a request as curl would, without the Go client.
@@ -372,19 +307,4 @@ func (r *parityRig) send(method, path string, body []byte) reply {
 		testkit.Must(r.T, json.Unmarshal(got.body, &got))
 	}
 	return got
-}
-
-// editedJob returns the job at the path with the given fields replaced. If there is no such job, it returns only those fields.
-func (r *parityRig) editedJob(path string, fields []byte) []byte {
-	stored := r.send(http.MethodGet, path, nil)
-	if stored.status == http.StatusNotFound {
-		return fields
-	}
-
-	var job map[string]json.RawMessage
-	testkit.Must(r.T, json.Unmarshal(stored.body, &job))
-	testkit.Must(r.T, json.Unmarshal(fields, &job))
-	edited, err := json.Marshal(job)
-	testkit.Must(r.T, err)
-	return edited
 }

@@ -49,7 +49,7 @@ func BenchmarkWarnings(b *testing.B) {
 			var found []api.Warning
 			before := testkit.CPUTime(b)
 			for b.Loop() {
-				found = warnings.Write{Old: old, Next: &next, Sent: &next.Spec, World: sync.OnceValue(view)}.Warnings()
+				found, _ = warnings.Write{Old: old, Next: &next, Sent: &next.Spec, World: sync.OnceValue(view)}.Check(api.WriteOptions{})
 			}
 			b.ReportMetric(float64((testkit.CPUTime(b)-before).Microseconds())/float64(b.N), "cpu-µs/op")
 			b.ReportMetric(float64(len(found)), "warnings")

@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/reason"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
@@ -18,28 +17,29 @@ func (w Write) otherProject() []api.Warning {
 	}
 
 	name := w.Next.Spec.Name
-	detail := NotInProject(name, cmp.Or(w.Next.Spec.Project(), api.DefaultProject)) +
-		": this write replaces the job of project " + cmp.Or(w.Old.Spec.Project(), api.DefaultProject)
-	return one(api.WarnProjectChanged, name, detail, "to keep a job in its project, send its label "+api.LabelProject)
-}
-
-// NotInProject says that the name of a project's job is taken by another project's job.
-func NotInProject(job, project string) string {
-	return fmt.Sprintf("job %s already exists and does not belong to project %s", job, project)
+	detail := fmt.Sprintf("job %s belongs to project %s, not to project %s",
+		name, cmp.Or(w.Old.Spec.Project(), api.DefaultProject), cmp.Or(w.Next.Spec.Project(), api.DefaultProject))
+	hint := "to keep the job in its project, set its label " + api.LabelProject + " to " + cmp.Or(w.Old.Spec.Project(), api.DefaultProject)
+	return one(api.WarnProjectChanged, name, detail, hint)
 }
 
 func (w Write) otherOrigin() []api.Warning {
 	next := &w.Next.Spec
-	origin := next.Labels[api.LabelOrigin]
-	if origin == "" || origin == w.oldSpec().Labels[api.LabelOrigin] {
+	origin, before := next.Labels[api.LabelOrigin], w.oldSpec().Labels[api.LabelOrigin]
+	if w.Next.Removed || origin == before {
 		return nil
+	}
+
+	project := cmp.Or(next.Project(), api.DefaultProject)
+	if origin == "" {
+		detail := fmt.Sprintf("job %s is a service of a Compose project, deployed from %s", next.Name, before)
+		return one(api.WarnOtherOrigin, project, detail, "to change the service, keep its label "+api.LabelOrigin)
 	}
 
 	other := OtherOrigin(origin, distinctSpecs(w.World().Index.Find(index.ByProject, next.Project())))
 	if other == "" {
 		return nil
 	}
-	project := cmp.Or(next.Project(), api.DefaultProject)
 	return one(api.WarnOtherOrigin, project, DeployedElsewhere(project, other, origin), "if the projects are unrelated, rename this one")
 }
 
@@ -82,27 +82,15 @@ func (w Write) repeatedWork() []api.Warning {
 		return nil
 	}
 
-	old := w.Old.Spec
-	old.Status = status.OfJob(w.World(), w.Old)
-	detail := StartsOver(old, w.Next.Spec)
-	if detail == "" {
+	name, progress := w.Old.Spec.Name, status.OfJob(w.World(), w.Old)
+	begun := progress.Running + progress.Complete
+	if begun == 0 || w.Next.Spec.Schedule != "" || w.Old.Spec.SameWork(w.Next.Spec) {
 		return nil
 	}
-	return one(api.WarnWorkRepeated, old.Name, detail, "a change of resources, placement, labels or retries keeps the progress")
-}
 
-// StartsOver describes the tasks that a batch job repeats if next replaces it, or returns "" if there are none. Old needs its status.
-func StartsOver(old, next api.Job) string {
-	if !record.LifecycleOf(&old).HasOneRun() || next.Schedule != "" || old.Status == nil {
-		return ""
-	}
-	begun := old.Status.Running + old.Status.Complete
-	if begun == 0 || old.SameWork(next) {
-		return ""
-	}
-
-	return fmt.Sprintf("this update restarts batch job %s from the beginning, repeating %s (%d complete, %d running)",
-		old.Name, countTasks(begun), old.Status.Complete, old.Status.Running)
+	detail := fmt.Sprintf("this update restarts batch job %s from the beginning, repeating %s (%d complete, %d running)",
+		name, countTasks(begun), progress.Complete, progress.Running)
+	return one(api.WarnWorkRepeated, name, detail, "a change of resources, placement, labels or retries keeps the progress")
 }
 
 func countTasks(n int) string {
@@ -125,9 +113,6 @@ func (w Write) missingSecrets() (warnings []api.Warning) {
 	}
 	return warnings
 }
-
-// HintHidden is the advice for a job with [HiddenValues].
-const HintHidden = "fill in the value, or save the job again with a token that may change it"
 
 // HiddenValues returns the names of the variables and volume options whose value is [api.Hidden]. Such a job was read with a token that
 // may not see them.
@@ -156,8 +141,9 @@ func (w Write) placeholders() (warnings []api.Warning) {
 	before := HiddenValues(*w.oldSpec())
 	for _, name := range HiddenValues(w.Next.Spec) {
 		if _, wasSo := slices.BinarySearch(before, name); !wasSo {
-			detail := fmt.Sprintf("the value of %s becomes the placeholder %s", name, api.Hidden)
-			warnings = append(warnings, one(api.WarnHiddenValue, name, detail, HintHidden)...)
+			detail := fmt.Sprintf("the value of %s is the placeholder %s", name, api.Hidden)
+			const hint = "fill in the value, or save the job again with a token that may change it"
+			warnings = append(warnings, one(api.WarnHiddenValue, name, detail, hint)...)
 		}
 	}
 	return warnings
@@ -183,7 +169,7 @@ func (w Write) skippedCanaries() []api.Warning {
 		return one(api.WarnNoCanary, name, fmt.Sprintf("update.canary %d %s", canaries, why), "use fewer canaries or more replicas")
 	}
 	if !w.Next.HasCanaries() {
-		return one(api.WarnNoCanary, name, fmt.Sprintf("job %s is updated without canaries: %s", name, WhyNoCanaries), "")
+		return one(api.WarnNoCanary, name, "job "+name+" is updated without canaries: it has no working tasks of an earlier version", "")
 	}
 	return nil
 }
@@ -196,6 +182,3 @@ func WhyAllCanaries(canaries, tasks int) string {
 	}
 	return "would replace every task: the job has only " + countTasks(tasks)
 }
-
-// WhyNoCanaries says why the cluster drops the canaries of an update.
-const WhyNoCanaries = "it has no working tasks of an earlier version"

@@ -13,29 +13,29 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// ChoosesNames reports whether a job has other networks or DNS names than those that follow from its project and name.
-func ChoosesNames(job api.Job) bool {
+// choosesNames reports whether a job has other networks or DNS names than those that follow from its project and name.
+func choosesNames(job api.Job) bool {
 	return job.Labels[api.LabelNetworks] != "" || len(job.Aliases) > 0 || job.Hostname != ""
 }
 
 func (w Write) takenNames() []api.Warning {
 	old, next := w.oldSpec(), &w.Next.Spec
-	if !w.Next.ShouldRun() || w.Next.Lifecycle().Batch || !ChoosesNames(*old) && !ChoosesNames(*next) {
+	if !w.Next.ShouldRun() || w.Next.Lifecycle().Batch || !choosesNames(*old) && !choosesNames(*next) {
 		return nil
 	}
 	if w.starts() {
-		return TakenNames(w.World().Rights(), nil, next)
+		return namesTaken(w.World().Rights(), nil, next)
 	}
 
 	sameNames := slices.Equal(old.Aliases, next.Aliases) && old.Hostname == next.Hostname && old.Project() == next.Project()
 	if sameNames && slices.Equal(old.Networks(), next.Networks()) {
 		return nil
 	}
-	return TakenNames(w.World().Rights(), old, next)
+	return namesTaken(w.World().Rights(), old, next)
 }
 
-// TakenNames warns of each DNS name that a running job takes from a job of another project. Current is nil if the job did not run before.
-func TakenNames(cluster *rights.Cluster, current, next *api.Job) (warnings []api.Warning) {
+// namesTaken warns of each DNS name that a running job takes from a job of another project. Current is nil if the job did not run before.
+func namesTaken(cluster *rights.Cluster, current, next *api.Job) (warnings []api.Warning) {
 	warned := map[string]bool{}
 	for contest := range cluster.Contests(current, next) {
 		if contest.Displaces && !warned[contest.Name] {
@@ -57,7 +57,7 @@ func (w Write) egress() []api.Warning {
 	if !changesMarks && !changesNetworks || !w.World().Index.Isolation.Isolated {
 		return nil
 	}
-	return EgressChanges(isolation.Attachments(w.World().Index.Jobs), isolation.Attachments(w.after().Index.Jobs))
+	return egressChanges(isolation.Attachments(w.World().Index.Jobs), isolation.Attachments(w.after().Index.Jobs))
 }
 
 // mayMarkNetworks reports whether the job makes networks internal for other jobs while it runs. Steps and one-off commands do not.
@@ -65,8 +65,8 @@ func mayMarkNetworks(job *api.Job) bool {
 	return !record.LifecycleOf(job).Batch && len(job.InternalNetworks()) > 0
 }
 
-// EgressChanges warns of each job that has networks both before and after a change, and is internal in only one of these.
-func EgressChanges(before, after map[string]api.Attachment) (warnings []api.Warning) {
+// egressChanges warns of each job that has networks both before and after a change, and is internal in only one of these.
+func egressChanges(before, after map[string]api.Attachment) (warnings []api.Warning) {
 	for _, job := range slices.Sorted(maps.Keys(after)) {
 		was, now := before[job], after[job]
 		if len(was.Networks) == 0 || len(now.Networks) == 0 || was.Internal == now.Internal {
@@ -133,18 +133,9 @@ func (w Write) missingNetwork() (warnings []api.Warning) {
 
 	slices.SortFunc(lacking, func(a, b *world.Node) int { return strings.Compare(a.Name, b.Name) })
 	for _, node := range lacking {
-		warnings = append(warnings, NoTaskNetwork(node.Name, node.WhyNoTaskNetwork(), job.Name))
+		detail := fmt.Sprintf("node %s has no task network, so service names, domains and ingress ports do not work there for %s: %s",
+			node.Name, job.Name, node.WhyNoTaskNetwork())
+		warnings = append(warnings, one(api.WarnNoTaskNetwork, job.Name, detail, "")...)
 	}
 	return warnings
-}
-
-// NoTaskNetwork returns the warning for jobs on a node that has no task network for the given reason.
-func NoTaskNetwork(node, why string, jobs ...string) api.Warning {
-	names := strings.Join(jobs, ", ")
-	return api.Warning{
-		Code:    api.WarnNoTaskNetwork,
-		Subject: names,
-		Detail: fmt.Sprintf("node %s has no task network, so service names, domains and ingress ports do not work there for %s: %s",
-			node, names, why),
-	}
 }

@@ -1,6 +1,5 @@
-// Package warnings finds the risks to data and access in a write that the cluster accepts. The node returns them with the
-// response, so that every client of the API learns what the commands check. The commands call the exported functions, since
-// they refuse before they write, and the node may be older.
+// Package warnings finds the risks to data and access in a write. Some of them refuse the write, unless the request accepts them. The node
+// returns the others with its response, so that the commands and all other clients of the API learn the same.
 //
 // A check warns of what the write causes, not of what was so before. It returns early if the write cannot cause its risk,
 // since it runs for every write. Its texts may name other projects' jobs, which every token can list, but must not quote their
@@ -55,8 +54,8 @@ var checks = []func(Write) []api.Warning{
 	Write.secondWriters,
 }
 
-// Warnings runs all checks. Unlike the checks, it accepts a tombstone in w.Old.
-func (w Write) Warnings() []api.Warning {
+// Check runs all checks, and returns the warnings or the refusal. Unlike the checks, it accepts a tombstone in w.Old.
+func (w Write) Check(options api.WriteOptions) ([]api.Warning, error) {
 	if w.Old != nil && w.Old.Removed {
 		w.Old = nil
 	}
@@ -65,7 +64,12 @@ func (w Write) Warnings() []api.Warning {
 	for _, check := range checks {
 		all = append(all, limited(check(w))...)
 	}
-	return all
+
+	// A job that returns from quarantine is what it was before, and its request has no override.
+	if isRestore := w.Old == nil && w.Sent == nil; isRestore {
+		return all, nil
+	}
+	return all, options.Refusal(all)
 }
 
 // limited returns the first distinct warnings of each code.

@@ -10,12 +10,13 @@ import (
 	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
-func TestWriteWarnsOfOutdatedDirectory(t *testing.T) {
+func TestWriteRefusesOutdatedDirectory(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 2, Driver: "docker"}, func(t *testing.T, c *peertest.Cluster) {
 		job := peertest.Service("db", 1)
 		job.Driver, job.Image = "docker", "db"
+		var options api.WriteOptions
 		put := func() string {
-			written, err := c.Nodes[0].Agent.Put(t.Context(), job, api.WriteOptions{})
+			written, err := c.Nodes[0].Agent.Put(t.Context(), job, options)
 			testkit.Must(t, err)
 			return written.DataWarning
 		}
@@ -28,12 +29,17 @@ func TestWriteWarnsOfOutdatedDirectory(t *testing.T) {
 		c.Within(time.Minute, "the task runs", peertest.TaskIs(c.Nodes, "db.0", api.Task.Runs))
 
 		job.Constraints = []string{"node.hostname==n0"}
-		options := map[string]string{"type": "none", "o": "bind", "device": "/srv/db"}
-		job.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/data", Options: options}}
+		bind := map[string]string{"type": "none", "o": "bind", "device": "/srv/db"}
+		job.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/data", Options: bind}}
+		c.Refused(api.OtherData)(c.Nodes[0].Agent.Plan(t.Context(), job, false, options))
+		c.Refused(api.OtherData)(c.Nodes[0].Agent.Put(t.Context(), job, options))
+
+		options.Accept = api.Risks(api.WarnOtherData)
 		if got, want := put(), "the newest data of /srv/db is on node n1"; !strings.Contains(got, want) {
 			t.Errorf("the same path on another node: got %q, want %q", got, want)
 		}
 
+		options.Accept = ""
 		job.Env = map[string]string{"A": "b"}
 		if got := put(); got != "" {
 			t.Errorf("unchanged mounts: got %q, want no warning", got)

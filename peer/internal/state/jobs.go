@@ -59,9 +59,12 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 		}
 		var risks []api.Warning
 		if !ch.IsAutomatic {
-			risks = warnings.Write{
+			risks, err = warnings.Write{
 				Old: old, Next: next, Sent: ch.Spec(), World: sync.OnceValue(s.View), AllHaveTaskNetwork: write.allHaveTaskNetwork,
-			}.Warnings()
+			}.Check(ch.Options)
+			if err != nil {
+				return api.Written{}, err
+			}
 		}
 		wanted := s.Disks()
 		ack, stale, err := s.store(ctx, write.lock, wanted, anyDisk, recs)

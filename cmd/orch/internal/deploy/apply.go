@@ -12,7 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
@@ -46,8 +45,6 @@ type rollout struct {
 // apply rolls out all services of the plan, and then cleans up the domains and jobs that have become obsolete.
 // After a failure it skips the cleanup, so that the old jobs keep serving.
 func (a *applier) apply(ctx context.Context, c console.Client) error {
-	reportEgress := jobview.WatchEgress(ctx, a.report, c)
-	defer reportEgress()
 	orphans := a.plan.orphans()
 
 	a.rollOutAll(ctx, c)

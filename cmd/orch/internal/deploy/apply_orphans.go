@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
@@ -54,9 +55,11 @@ func (a *applier) removeOrphan(ctx context.Context, c console.Client, name strin
 	if err != nil {
 		return ignoreJobNotFound(err)
 	}
-	if _, err := RemoveJob(ctx, c, name, orphans, api.WriteOptions{}); err != nil {
+	written, err := RemoveJob(ctx, c, name, orphans, api.WriteOptions{})
+	if err != nil {
 		return ignoreJobNotFound(err)
 	}
+	a.warnOfEnded(written)
 
 	watch := a.observer.Watch(c, name, a.opts.Timeout.Limit)
 	if err := watch.UntilGone(ctx, before); err != nil {
@@ -64,6 +67,13 @@ func (a *applier) removeOrphan(ctx context.Context, c console.Client, name strin
 	}
 	a.observer.Observe(OrphanRemoved{Job: name})
 	return nil
+}
+
+// warnOfEnded prints the node's warnings about a job that the applier has stopped or removed.
+func (a *applier) warnOfEnded(written api.Written) {
+	orphans := filter(a.plan.storedJobs(), func(job api.Job) bool { return !a.plan.Has(job.Name) })
+	risks := filter(written.Warnings, func(warning api.Warning) bool { return warning.Code != api.WarnProjectLocked })
+	preview.Warn(a.report, risks, orphans...)
 }
 
 // ignoreJobNotFound returns nil if err says that a job does not exist, and err otherwise.
@@ -135,9 +145,11 @@ func (a *applier) stop(ctx context.Context, c console.Client, name string, event
 	if err != nil {
 		return fmt.Errorf("cannot stop %s: %w", name, err)
 	}
-	if _, err := c.Stop(requestCtx, name, api.WriteOptions{}); err != nil {
+	written, err := c.Stop(requestCtx, name, api.WriteOptions{})
+	if err != nil {
 		return fmt.Errorf("cannot stop %s: %w", name, err)
 	}
+	a.warnOfEnded(written)
 
 	a.observer.Observe(event)
 	return a.observer.Watch(c, name, a.opts.Timeout.Limit).UntilGone(ctx, before)

@@ -42,7 +42,7 @@ func (d Deployer) PrepareOneOff(ctx context.Context, r OneOff) (job api.Job, err
 	}
 
 	err = d.Session.Connect(ctx, func(ctx context.Context, c console.Client) (err error) {
-		job, err = command.prepare(ctx, c, r.Service)
+		job, err = command.prepare(ctx, op.client(c), r.Service)
 		return err
 	})
 	if err != nil {

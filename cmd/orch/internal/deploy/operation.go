@@ -3,12 +3,14 @@ package deploy
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 )
 
 // A purpose is what an operation does to a project.
@@ -124,7 +126,30 @@ func inOrder(ctx context.Context, c console.Client, stages ...stage) error {
 // locked runs the stages in order while holding the project's lock. Afterwards it reports which release is running, even if a stage failed.
 func (op *operation) locked(ctx context.Context, c console.Client, stages ...stage) error {
 	defer op.releases.summarize(ctx, c)
-	return op.releases.withLock(ctx, c, func(ctx context.Context) error { return inOrder(ctx, c, stages...) })
+	return op.releases.withLock(ctx, c, func(ctx context.Context) error { return inOrder(ctx, op.client(c), stages...) })
+}
+
+// client returns c with the overrides for the operation's writes.
+func (op *operation) client(c console.Client) console.Client {
+	// A deploy chooses the origin for the whole project, and stops a service for its steps only after their dry runs.
+	c = preview.Accepting(c, api.WarnOtherOrigin, api.WarnStepBlocked)
+	if op.plan.purpose == toRollBack { // the values are those of the release
+		c = preview.Accepting(c, api.WarnHiddenValue)
+	}
+	return preview.Flags{WithoutData: op.opts.WithoutData}.Client(c)
+}
+
+// unprinted has the node's warnings that do not apply to the write of a service.
+var unprinted = []api.WarningCode{
+	// The deploy holds the lock, and decides when steps, migrations and canaries run.
+	api.WarnProjectLocked, api.WarnStepBlocked, api.WarnWorkRepeated, api.WarnNoCanary,
+	// The planner reports these for the whole project, of which the node sees only the part that is written so far.
+	api.WarnLoginMissing, api.WarnSecretMissing, api.WarnNotIsolated,
+}
+
+// warnOfService prints the node's warnings about the write of a service, or its dry run.
+func warnOfService(report output.Reporter, all []api.Warning) {
+	preview.Warn(report, filter(all, func(warning api.Warning) bool { return !slices.Contains(unprinted, warning.Code) }))
 }
 
 // showJobs sends the project's jobs, except one-off commands, to the observer. It does nothing in a dry run, which shows a preview instead.
@@ -162,10 +187,6 @@ func (op *operation) runSharedChecks(ctx context.Context, c console.Client, chec
 
 // checkResult runs the final stages of the jobview checklist, given the error from applying the plan.
 func (op *operation) checkResult(ctx context.Context, c console.Client, err error) {
-	if op.opts.Prune { // services are stopped or removed only when pruning
-		op.runSharedChecks(ctx, c, jobview.Ended)
-	}
-
 	if err != nil {
 		op.runSharedChecks(ctx, c, jobview.Failed)
 	} else {

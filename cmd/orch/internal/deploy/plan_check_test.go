@@ -8,6 +8,13 @@ import (
 )
 
 // If a volume is another one, the services before it must not change either.
+const nfsFile = `services:
+  web: {image: "nginx:1"}
+  db: {image: "postgres:17", volumes: ["data:/data"]}
+volumes:
+  data: {driver_opts: {type: nfs, o: "addr=10.0.0.1,rw", device: ":/db"}}
+`
+
 func TestDeployChangesNothingIfAVolumeDiffers(t *testing.T) {
 	clitest.Shop(t, nfsFile)
 	f := clitest.ObedientCluster("")

@@ -43,7 +43,7 @@ func (dc *dataChecker) checkData(ctx context.Context, c console.Client) error {
 		writes = append(writes, preview.Write{Job: job, Old: dc.plan.stored[job.Name], NamesCopies: s.NamesCopies, NamedFinds: true})
 	}
 
-	flags := preview.Flags{DryRun: dc.opts.DryRun, WithoutData: dc.opts.WithoutData, Ended: &dc.endedCopies}
+	flags := preview.Flags{DryRun: dc.opts.DryRun, Ended: &dc.endedCopies}
 	if err := preview.Check(ctx, dc.report, c, flags, writes...); err != nil {
 		return fmt.Errorf("cannot deploy %s: %w", dc.plan.Project, err)
 	}

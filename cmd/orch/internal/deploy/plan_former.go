@@ -1,6 +1,6 @@
 package deploy
 
-// This file checks the data of new services against the volumes of other and former projects.
+// This file checks the data of new services against the volumes of former projects.
 
 import (
 	"context"
@@ -13,21 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
-	"github.com/exitae337/orchestergo/peer/core/warnings"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 )
-
-// warnOfNameClashes warns if a volume that is named after this project belongs to another one.
-func (pc *placer) warnOfNameClashes(records []api.VolumeCopy) {
-	for _, volume := range records {
-		for _, s := range pc.plan.Services {
-			if warnings.IsNameClash(pc.plan.Project, s.Job, volume) {
-				pc.report.Warnf("%s uses the volume %s of project %s; to give it a separate volume, rename the volume in the Compose file",
-					s.Name, volume.Name, volume.Project)
-			}
-		}
-	}
-}
 
 // checkRenamedLeftover fails if a local directory is what a move has left on this host. The cluster
 // knows it only by its former path, but the move's metadata file was renamed along with the project.

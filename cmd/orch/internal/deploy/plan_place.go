@@ -42,7 +42,6 @@ func (pc *placer) placeLocal(ctx context.Context, c console.Client) error {
 	if err != nil {
 		return fmt.Errorf("cannot list volumes: %w", err)
 	}
-	pc.warnOfNameClashes(records)
 	recorded := pc.dropRecordedAdoptions(records)
 	if err := pc.findHost(lookupCtx, c); err != nil {
 		return err

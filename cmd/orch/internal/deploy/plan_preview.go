@@ -30,6 +30,7 @@ func (pl *planner) preview(ctx context.Context, c console.Client) error {
 
 	var result Preview
 	for _, s := range pl.plan.Services {
+		warnOfService(pl.report, trial.planned[s.Name].Warnings)
 		if err := pl.previewService(ctx, c, s, trial.planned[s.Name], &result); err != nil {
 			return fmt.Errorf("cannot plan %s: %w", s.Job.Name, err)
 		}

@@ -61,7 +61,18 @@ volumes: {data: {}}
 				}
 
 				since := h.Now()
-				h.Did(agent.Restart(t.Context(), "shop-web-pre-start", api.WriteOptions{}))
+				_, err := agent.Restart(t.Context(), "shop-web-pre-start", api.WriteOptions{})
+				if got := api.CodeOf(err) == api.StepBlocked; got != c.wantBlocked || !got && err != nil {
+					t.Fatalf("got the error %v, want it blocked: %t", err, c.wantBlocked)
+				}
+
+				// The step's node also holds back a step that a client has forced.
+				if c.wantBlocked {
+					step, err := agent.Job(t.Context(), "shop-web-pre-start")
+					testkit.Must(t, err)
+					step.Env = map[string]string{"AGAIN": "1"}
+					h.Did(agent.Put(t.Context(), step.Spec(), api.WriteOptions{Accept: api.Risks(api.WarnStepBlocked)}))
+				}
 				h.Pass(5 * time.Second)
 				task, err := agent.Task(t.Context(), "shop-web-pre-start.0")
 				testkit.Must(t, err)
@@ -100,7 +111,7 @@ func TestStepWaitsForTheStopOfItsService(t *testing.T) {
 		step.Command = []string{"work", "1s", "0"}
 		step.Labels = maps.Clone(step.Labels)
 		step.Labels[api.LabelPreStartStops] = strconv.FormatUint(service.Generation+1, 10)
-		h.Did(agent.Put(t.Context(), step.Spec(), api.WriteOptions{}))
+		h.Did(agent.Put(t.Context(), step.Spec(), api.WriteOptions{Accept: api.Risks(api.WarnStepBlocked)}))
 
 		h.Pass(20 * time.Second)
 		h.want("stop shop-web", exit.Done)

@@ -24,7 +24,6 @@ func TestBatchWarnings(t *testing.T) {
 		"run -d --type batch --restart on-failure:1 alpine":  "",
 		"run -d --type batch --max-parallel 2 alpine":        "--max-parallel applies only to updates",
 		"run -d --restart on-failure:1 --max-parallel 2 app": "",
-		"update -d parts -e A=1":                             "restarts batch job parts from the beginning, repeating 42 tasks",
 		"update -d parts --priority 5":                       "",
 
 		"run -d --type batch --restart on-failure:0 --max-attempts 5 alpine": "",

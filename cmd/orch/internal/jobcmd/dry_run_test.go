@@ -16,8 +16,11 @@ type previewing struct {
 	err  error
 }
 
-func (p previewing) Plan(_ context.Context, job api.Job, _ bool, _ api.WriteOptions) (api.Job, error) {
+func (p previewing) Plan(_ context.Context, job api.Job, _ bool, o api.WriteOptions) (api.Job, error) {
 	job.Plan = &api.Plan{Action: "update", Data: p.data}
+	if len(p.data) > 0 && p.data[0].Effect == api.DataOther {
+		return job, o.Refusal([]api.Warning{{Code: api.WarnOtherData}})
+	}
 	return job, p.err
 }
 

@@ -133,6 +133,7 @@ code is 4.`,
 
 		u.writer = u.changer(cmd)
 		change := jobops.Change{Verb: jobops.VerbUpdate, Write: u.put, Wait: u.untilReplaced, Unchanged: u.unchanged}
+		change.Accept = []api.WarningCode{api.WarnProjectChanged, api.WarnOtherOrigin} // a label changes only if a flag names it
 		return u.writer.Apply(cmd.Context(), change, args[:1])
 	}
 	u.registerPreview(cmd)
@@ -197,7 +198,6 @@ func (u *updateCommand) put(ctx context.Context, c console.Client, name string) 
 		return api.Written{}, err
 	}
 	u.env.Report().WarnAll(u.spec.BatchWarnings(job))
-	jobops.WarnOfStartingOver(u.env.Report(), old, job)
 
 	w, err := u.replace(ctx, c, old, job)
 	var stale *api.Error
@@ -219,7 +219,6 @@ func (u *updateCommand) put(ctx context.Context, c console.Client, name string) 
 	if err != nil {
 		return w, err
 	}
-	u.noteNoCanaries(w.Job)
 	if u.changed("image") && w.Refused != "" {
 		if w.Existed {
 			return w, errors.New(w.Refused)
@@ -274,13 +273,6 @@ func (u *updateCommand) checkCanaries(job api.Job) error {
 		}
 	}
 	return nil
-}
-
-// noteNoCanaries says so if --canary has had no effect on the job, as it was stored.
-func (u *updateCommand) noteNoCanaries(job api.Job) {
-	if u.canary > 0 && job.Update.Canary == 0 {
-		u.env.Report().Notef("Updating job %s without canaries: %s", job.Name, warnings.WhyNoCanaries)
-	}
 }
 
 // unchanged returns the message for an update that has changed nothing, with the reason if --image was given.

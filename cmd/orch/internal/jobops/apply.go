@@ -101,6 +101,7 @@ func (a *applier) announce(p *applyPlan) {
 
 // preview does orch apply --dry-run. It returns exit code 5 if a task would find no node.
 func (a *applier) preview(ctx context.Context, c console.Client) error {
+	c = a.Preview.Client(c)
 	if err := a.prepare(ctx, c); err != nil {
 		return err
 	}
@@ -110,7 +111,7 @@ func (a *applier) preview(ctx context.Context, c console.Client) error {
 		if p.isNew() {
 			jobview.Write{By: jobview.ByRun, Jobs: []api.Job{p.Job}, Report: a.report()}.Check(ctx, c, jobview.Accepted|jobview.Previewed)
 		}
-		preview.WarnOfSecondWriters(a.report(), p.Job, p.planned.Warnings)
+		preview.Warn(a.report(), p.planned.Warnings)
 		if err := printPlan(a.Session.Env, a.Results, p.planned); err != nil {
 			return err
 		}
@@ -125,7 +126,7 @@ func (a *applier) write(ctx context.Context, c console.Client, name string) (w a
 	if p.isNew() {
 		w, err = c.Submit(ctx, p.Job, api.WriteOptions{})
 	} else {
-		w, err = p.replace(ctx, c)
+		w, err = p.replace(ctx, p.client(c))
 	}
 	if code := api.CodeOf(err); code == api.Stale || code == api.JobExists {
 		return w, api.Errorf(api.Stale, "another client changed the job concurrently").

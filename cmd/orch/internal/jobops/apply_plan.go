@@ -11,7 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
-	"github.com/exitae337/orchestergo/peer/core/warnings"
 )
 
 // hintComposeService ends the hint for a job whose name belongs to a Compose service.
@@ -34,12 +33,21 @@ func (p *applyPlan) isUnchanged() bool { return !p.isNew() && len(p.changes) == 
 
 func (p *applyPlan) report() output.Reporter { return output.Collect(&p.messages) }
 
+// client returns c with the overrides for the write of p. A file may give a job its first project.
+func (p *applyPlan) client(c console.Client) console.Client {
+	if p.isNew() || p.Old.Project() != "" {
+		return c
+	}
+	return preview.Accepting(c, api.WarnProjectChanged)
+}
+
 // plan works out what the file changes in its job, and returns an error if the write would be refused. It changes nothing.
 func (a *applier) plan(ctx context.Context, c console.Client, file jobspec.FileJob) (*applyPlan, error) {
 	p := &applyPlan{Write: preview.Write{Job: file.Job, NamesCopies: file.NamesCopies}}
 	if err := p.readStored(ctx, c); err != nil {
 		return nil, err
 	}
+	c = p.client(c)
 	if err := a.dryRunOf(ctx, c, p); err != nil {
 		return nil, err
 	}
@@ -229,30 +237,10 @@ func (a *applier) checkIngressPorts(p *applyPlan) error {
 // warnOfEffects warns of what a write does beyond the listed changes.
 func (p *applyPlan) warnOfEffects() {
 	report := p.report()
-	for _, warning := range p.planned.Warnings {
-		if warning.Code == api.WarnSecretMissing || warning.Code == api.WarnNoCanary {
-			preview.Warn(report, []api.Warning{warning})
-		}
-	}
-	if p.isNew() {
-		return
-	}
-
-	WarnOfStartingOver(report, p.Old, p.planned)
-	if project := p.Old.Project(); project != p.Job.Project() && project != "" {
-		report.Warnf("%s leaves project %s. To keep it there, add to the file: labels: {%s: %[2]s}", p.Job.Name, project, api.LabelProject)
-	}
 	if p.Old.Update.Canary > 0 && p.Job.Update.Canary == 0 {
 		report.Warnf("%s is paused at the canary, but the file sets no update.canary: all tasks get the file's version", p.Job.Name)
 	}
 	if isStopped := p.Old.Status != nil && p.Old.Status.State == api.JobStopped; isStopped && p.planned.Plan.Action == "replace" {
 		report.Warnf("%s is stopped, but this change starts it again", p.Job.Name)
-	}
-}
-
-// WarnOfStartingOver warns if replacing old by job repeats tasks of a batch job that have begun.
-func WarnOfStartingOver(report output.Reporter, old, job api.Job) {
-	if detail := warnings.StartsOver(old, job); detail != "" {
-		report.Warnf("%s, because it changes what the tasks run", detail)
 	}
 }

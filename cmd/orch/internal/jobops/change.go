@@ -2,6 +2,7 @@ package jobops
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -48,6 +49,9 @@ const (
 // updates reports whether a change of this kind writes a specification from the user.
 func (v Verb) updates() bool { return v == VerbUpdate || v == verbApply }
 
+// ends reports whether a change of this kind ends the job's tasks.
+func (v Verb) ends() bool { return v == verbStop || v == verbRemove }
+
 // statusBefore reads what a change of this kind needs to know of the job before its write.
 func (v Verb) statusBefore(ctx context.Context, c console.Client, name string) (progress.Status, error) {
 	if v == verbRemove || v == verbStop || v == verbScale {
@@ -75,6 +79,8 @@ type Change struct {
 	Wait  func(ctx context.Context, j *progress.Job, before progress.Status) error
 	// Unchanged returns the message for a write that changed nothing. If it is nil, no message is printed.
 	Unchanged func(api.Job) string
+	// Accept lists the risks that the user has asked for with this kind of change.
+	Accept []api.WarningCode
 
 	// prepare runs before the first write, unless it is nil.
 	prepare func(ctx context.Context, c console.Client) error
@@ -107,25 +113,36 @@ func (ch Changer) Apply(ctx context.Context, change Change, names []string) erro
 
 	out := &output.Collector[api.Job]{Out: ch.Results.To, Printer: jobview.Printer(ch.Session.Env), Options: ch.Results.Options}
 	return ch.Session.Connect(ctx, func(ctx context.Context, c console.Client) error {
-		reportEgress := jobview.WatchEgress(ctx, ch.report(), c)
-		defer reportEgress()
+		c = ch.client(c, change)
 		if change.prepare != nil {
 			if err := change.prepare(ctx, c); err != nil {
 				return err
 			}
 		}
 
-		var before []api.Job
-		write := func(ctx context.Context, name string) (pendingChange, error) { return ch.begin(ctx, c, change, name) }
-		finish := func(w pendingChange) (output.List[api.Job], error) {
-			before = append(before, w.before.Job)
-			return ch.finish(ctx, c, change, w)
+		var risks []api.Warning
+		var ending []api.Job
+		write := func(ctx context.Context, name string) (pendingChange, error) {
+			w, err := ch.begin(ctx, c, change, name)
+			risks = append(risks, w.Warnings...)
+			if err == nil && change.Verb.ends() {
+				ending = append(ending, w.before.Job)
+			}
+			return w, err
 		}
 
-		err := console.ChangeAll(ctx, string(change.Verb), names, out, write, finish)
-		jobview.Write{By: checkedAs[change.Verb], Before: before, Report: ch.report()}.Check(ctx, c, jobview.Ended)
-		return err
+		warn := sync.OnceFunc(func() { preview.Warn(ch.report(), risks, ending...) })
+		finish := func(w pendingChange) (output.List[api.Job], error) {
+			warn() // all jobs are written by now
+			return ch.finish(ctx, c, change, w)
+		}
+		return console.ChangeAll(ctx, string(change.Verb), names, out, write, finish)
 	})
+}
+
+// client returns c with the overrides of the change and of the command's flags.
+func (ch Changer) client(c console.Client, change Change) console.Client {
+	return preview.Accepting(ch.Preview.Client(c), change.Accept...)
 }
 
 // begin makes the change to the named job, and does not wait for its tasks.
@@ -143,11 +160,6 @@ func (ch Changer) begin(ctx context.Context, c console.Client, change Change, na
 	}
 	if err != nil {
 		return w, err
-	}
-	if change.Verb != verbStop && change.Verb != verbRemove {
-		if err := deploy.CheckStepMayRun(ctx, c, w.before.Job); err != nil {
-			return w, err
-		}
 	}
 
 	w.job.After(w.before)
@@ -168,9 +180,6 @@ func (ch Changer) begin(ctx context.Context, c console.Client, change Change, na
 	}
 	ch.check(ctx, c, change, w, jobview.Accepted)
 	warnOfKeptImage(ch.report(), w.Written)
-	if ch.Detach { // otherwise the tasks report the same
-		preview.WarnOfSecondWriters(ch.report(), w.Job, w.Warnings)
-	}
 
 	w.job.Timeout = ch.Timeout.ForRollout(w.Job) + ch.timeToStop(w.before)
 	if w.restart == nil {

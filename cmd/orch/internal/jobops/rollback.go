@@ -30,7 +30,10 @@ func (ch Changer) RollBack(ctx context.Context, name, version string) error {
 		delete(old, template)
 		return UntilReached(ctx, j, before, old)
 	}
-	return ch.Apply(ctx, Change{Verb: verbRollBack, Write: write, Wait: wait}, []string{name})
+
+	// The user has named a version, and gets its labels and values.
+	accept := []api.WarningCode{api.WarnProjectChanged, api.WarnOtherOrigin, api.WarnHiddenValue}
+	return ch.Apply(ctx, Change{Verb: verbRollBack, Write: write, Wait: wait, Accept: accept}, []string{name})
 }
 
 // RollBackProject is [deploy.Deployer.RollBack] with the settings of ch.

@@ -49,7 +49,7 @@ func RollBackForAPI(ctx context.Context, r rest.Rollback) int {
 func rollBackInside(ctx context.Context, r rest.Rollback) error {
 	ch := Changer{
 		Session: insideSession(r), Results: output.NamesTo(r.Stdout),
-		Timeout: progress.Timeout{Limit: DefaultTimeout}, Preview: preview.Flags{DryRun: r.DryRun},
+		Timeout: progress.Timeout{Limit: DefaultTimeout}, Preview: preview.Flags{DryRun: r.DryRun, WithoutData: r.WithoutData},
 	}
 	if r.Key != "" && !r.DryRun {
 		// The write gets a key that only a retry of this same request can have.

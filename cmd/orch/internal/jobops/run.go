@@ -96,8 +96,6 @@ func (r *Run) create(ctx context.Context, c console.Client, job api.Job) error {
 	if err := r.checkData(ctx, c, &job); err != nil {
 		return fmt.Errorf("cannot run %s: %w", job.Name, r.nameTaken(err, job))
 	}
-	reportEgress := r.watchEgress(ctx, c, job)
-	defer reportEgress()
 
 	asked := env.Now()
 	written, old, err := r.submit(ctx, c, job)
@@ -130,6 +128,15 @@ func (r *Run) create(ctx context.Context, c console.Client, job api.Job) error {
 	return jobview.Printer(env).Print(r.Results.To, r.Results.Options, l)
 }
 
+// client returns c with the overrides that the flags stand for.
+func (r *Run) client(c console.Client) console.Client {
+	c = preview.Flags{WithoutData: r.WithoutData}.Client(c)
+	if r.Like != nil || r.Spec.Given("project") {
+		return preview.Accepting(c, api.WarnProjectChanged, api.WarnOtherOrigin)
+	}
+	return c
+}
+
 // checkData says what orch run would do to data with job, and may refuse that. If job replaces another one and names no copies, it
 // gets those of that job.
 func (r *Run) checkData(ctx context.Context, c console.Client, job *api.Job) (err error) {
@@ -151,7 +158,7 @@ func (r *Run) checkData(ctx context.Context, c console.Client, job *api.Job) (er
 	}
 
 	w.Job = *job
-	return preview.Check(ctx, r.report(), c, preview.Flags{DryRun: r.DryRun, WithoutData: r.WithoutData}, w)
+	return preview.Check(ctx, r.report(), r.client(c), preview.Flags{DryRun: r.DryRun}, w)
 }
 
 // submit creates the job or, with --if-match, replaces it. After a replacement, old has the template hashes of the tasks that have
@@ -159,12 +166,13 @@ func (r *Run) checkData(ctx context.Context, c console.Client, job *api.Job) (er
 func (r *Run) submit(ctx context.Context, c console.Client, job api.Job) (w api.Written, old map[string]bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
+	c = r.client(c)
 	if r.IfMatch == "" {
 		w, err = c.Submit(ctx, job, api.WriteOptions{})
 		if err == nil {
 			preview.WarnOfPulledImage(r.report(), job.Name, w)
 			r.write(job).Check(ctx, c, jobview.Accepted)
-			r.warnOfSecondWriters(w)
+			preview.Warn(r.report(), w.Warnings)
 		}
 		return w, nil, err
 	}
@@ -189,19 +197,12 @@ func (r *Run) submit(ctx context.Context, c console.Client, job api.Job) (w api.
 			preview.WarnOfPulledImage(r.report(), job.Name, w)
 		}
 		r.write(job, before.Job).Check(ctx, c, jobview.Accepted)
-		r.warnOfSecondWriters(w)
+		preview.Warn(r.report(), w.Warnings)
 	}
 
 	old = before.Templates()
 	delete(old, w.Job.Template)
 	return w, old, err
-}
-
-// warnOfSecondWriters prints the node's warnings, unless the command waits for the tasks, which report the same.
-func (r *Run) warnOfSecondWriters(w api.Written) {
-	if r.Detach {
-		preview.WarnOfSecondWriters(r.report(), w.Job, w.Warnings)
-	}
 }
 
 func (r *Run) nameTaken(err error, job api.Job) error {
@@ -236,12 +237,12 @@ func (r *Run) plan(ctx context.Context, job api.Job) error {
 		if err := r.checkData(ctx, c, &job); err != nil {
 			return fmt.Errorf("cannot plan %s: %w", job.Name, r.nameTaken(err, job))
 		}
-		planned, err := c.Plan(ctx, job, r.IfMatch == "", api.WriteOptions{IfMatch: r.IfMatch})
+		planned, err := r.client(c).Plan(ctx, job, r.IfMatch == "", api.WriteOptions{IfMatch: r.IfMatch})
 		if err != nil {
 			return fmt.Errorf("cannot plan %s: %w", job.Name, r.nameTaken(err, job))
 		}
 		r.write(job).Check(ctx, c, jobview.Accepted|jobview.Previewed)
-		preview.WarnOfSecondWriters(r.report(), job, planned.Warnings)
+		preview.Warn(r.report(), planned.Warnings)
 
 		if err := printPlan(r.Session.Env, r.Results, planned); err != nil {
 			return err
@@ -261,12 +262,4 @@ func randomLetters(n int) string {
 		b[i] = letters[int(v)%len(letters)]
 	}
 	return string(b)
-}
-
-// watchEgress is [jobview.WatchEgress]. It spares the request for a new job that marks no network as internal.
-func (r *Run) watchEgress(ctx context.Context, c console.Client, job api.Job) (report func()) {
-	if r.IfMatch == "" && len(job.InternalNetworks()) == 0 {
-		return func() {}
-	}
-	return jobview.WatchEgress(ctx, r.report(), c)
 }

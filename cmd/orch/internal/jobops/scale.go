@@ -51,7 +51,6 @@ func (ch Changer) Scale(ctx context.Context, sizes []Size) error {
 		scaled := old
 		scaled.Replicas = size.Tasks
 		preview.WarnOfScaleDown(ctx, ch.report(), c, old, scaled)
-		preview.WarnOfSharedData(ch.report(), old, scaled)
 	}
 
 	write := func(ctx context.Context, c console.Client, name string) (api.Written, error) {

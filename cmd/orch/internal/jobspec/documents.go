@@ -16,7 +16,6 @@ import (
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
-	"github.com/exitae337/orchestergo/peer/core/warnings"
 )
 
 // readOnlyFields are the JSON names of the fields that the cluster sets, and that [rest.DecodeJob] skips.
@@ -128,18 +127,6 @@ func (d document) missingImage(job api.Job) error {
 	return &exit.UsageError{Text: d.place + ": missing image", Hint: hint}
 }
 
-// checkHidden returns an error if job was saved with a token that may not read all its values.
-func (d document) checkHidden(job api.Job) error {
-	names := warnings.HiddenValues(job)
-	if len(names) == 0 {
-		return nil
-	}
-	return &exit.UsageError{
-		Text: fmt.Sprintf("%s: the value of %s is the placeholder %s", d.place, names[0], api.Hidden),
-		Hint: warnings.HintHidden,
-	}
-}
-
 // A FileJob is a valid job from a file of orch apply.
 type FileJob struct {
 	Job         api.Job
@@ -200,5 +187,5 @@ func (d document) namedJob() (api.Job, error) {
 	if err := d.validate(job); err != nil {
 		return job, fmt.Errorf("%s: %w", d.place, err)
 	}
-	return job, d.checkHidden(job)
+	return job, nil
 }

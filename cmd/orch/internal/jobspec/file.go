@@ -42,9 +42,6 @@ func (f *Flags) readFile(job *api.Job, names []string) error {
 		return err
 	}
 	f.warnings = append(f.warnings, f.file.warnings()...)
-	if err := f.file.checkHidden(*job); err != nil {
-		f.warnings = append(f.warnings, err.Error())
-	}
 	return nil
 }
 

@@ -38,11 +38,10 @@ const (
 	Previewed                   // a dry run ends
 	Succeeded                   // the tasks are as requested, or the command does not wait for them
 	Failed                      // the jobs may be stored, but their tasks are not as requested
-	Ended                       // the command has made all its writes, with any outcome
 )
 
-// checklist has the warnings around every write of a job, in the order in which they are printed. None of them fails a command: package
-// preview has the checks that refuse a write.
+// checklist has the notes and warnings that a command adds to those of the node, in the order in which they are printed. None of them fails
+// a command.
 var checklist = []struct {
 	at    Stage
 	by    Command
@@ -50,23 +49,16 @@ var checklist = []struct {
 }{
 	{Accepted, ByScale | ByUpdate | ByRollback, Write.autoscaling},
 	{Accepted, ByRun | ByUpdate | ByDeploy, Write.unreachableTarget},
-	{Accepted, byAny &^ ByRemove, Write.twoWriters},
-	{Accepted, byAny &^ (ByRemove | ByStop), Write.takenNames},
-	{Accepted, ByRun | ByUpdate | ByRollback, Write.splitVolumes}, // a deploy plans where its volumes are
 
 	{Succeeded, ByRun, Write.anonymousVolumesOfRun},
 	{Succeeded, ByRun, Write.domains},
 	{Previewed | Succeeded | Failed, byAny, Write.barePriority},
-	{Previewed | Succeeded | Failed, ByRun | ByUpdate | ByScale | ByDeploy, Write.missingNetwork},
 	{Succeeded, ByScale, Write.oneNode},
 	{Succeeded, byAny, Write.closedPorts},
-	{Succeeded, byAny, Write.openDomains},
 	{Succeeded, byAny &^ (ByRun | ByProjectRollback | ByProjectPromote), Write.domains}, // it may wait a minute for certificates
 	{Succeeded, ByDeploy, Write.publishedPorts},
 	{Succeeded, ByRun | ByDeploy, Write.unusedPorts},
 	{Succeeded, ByDeploy, Write.anonymousVolumesOfDeploy},
-
-	{Ended, ByRemove | ByStop | ByScale | ByUpdate | ByRollback | ByDeploy | ByProjectRollback, Write.lostLogins},
 }
 
 // A Write describes to the checklist what a command does to jobs.
@@ -109,20 +101,6 @@ func (w Write) before(name string) (api.Job, bool) {
 	return w.Before[i], true
 }
 
-func (w Write) twoWriters(ctx context.Context, c console.Client) {
-	advice := "orch update %s --on-partition freeze"
-	if w.By == ByDeploy {
-		advice = "set x-orch-on-partition: freeze on the service (equivalent to orch update %s --on-partition freeze)"
-	}
-	warnOfTwoWriters(ctx, w.Report, c, advice, w.setting("volumes", "replicas", "on_partition")...)
-}
-
-func (w Write) splitVolumes(ctx context.Context, c console.Client) {
-	for _, job := range w.setting("volumes") {
-		warnOfSplitVolumes(ctx, w.Report, c, job)
-	}
-}
-
 func (w Write) barePriority(ctx context.Context, c console.Client) {
 	advice := "orch update %[1]s --reserve-memory %[2]s"
 	if w.By == ByDeploy {
@@ -162,14 +140,4 @@ func (w Write) domains(ctx context.Context, c console.Client) {
 
 func (w Write) closedPorts(ctx context.Context, c console.Client) {
 	warnOfPorts(ctx, w.Report, c, w.Jobs...)
-}
-
-func (w Write) openDomains(ctx context.Context, c console.Client) {
-	warnOfOpenDomains(ctx, w.Report, c, w.Jobs...)
-}
-
-func (w Write) lostLogins(ctx context.Context, c console.Client) {
-	if len(w.Before) > 0 {
-		warnOfLostLogins(ctx, w.Report, c, w.Before...)
-	}
 }
