@@ -44,7 +44,7 @@ var whoMay = map[access]string{
 		setDomainSettings setRequestLogSettings renewDomain createVolume countImageLayers listTokens createToken removeToken
 		listReceivers addReceiver removeReceiver turnReceiverOn turnReceiverOff testReceiver addAddress removeAddress
 		restoreJob forgetNode drainNode cordonNode resumeNode labelNode rebalance joinCluster rotateSecret leaveCluster
-		getIsolation setIsolation preparePath purgeVolume`,
+		getIsolation setIsolation preparePath purgeVolume exportVolume importVolume`,
 }
 
 func TestWhoMayUseEachRoute(t *testing.T) {

@@ -25,8 +25,6 @@ var requestHeaders = map[string]struct {
 	"If-Match": {object{"type": "string"},
 		"ETags, or * for any; if the job has none of them, the response is 412 and nothing changes"},
 	"If-None-Match": {object{"type": "string"}, "with *, the response is 412 if there is a job of that name"},
-	"Orch-Format": {object{"type": "integer", "minimum": 1},
-		"the newest data format that the client knows; 1 if it is missing. With 1, these fields keep their values in the job where the request leaves them empty, since the client may not know them: host_ip of a port, scratch, user, working_dir, entrypoint, hostname, extra_hosts, init, read_only, tmpfs, ulimits, cap_add, cap_drop, healthcheck, secrets and needs. So does digest if image is the same. Likewise, max_attempts, apart and autoscale can be cleared only with 6 or higher, and max_restarts only with 7 or higher"},
 	"Orch-Digest": {object{"type": "string", "enum": []string{"keep"}},
 		"with keep, a digest that is missing or empty is left unresolved, and no registry is queried"},
 	"Idempotency-Key": {object{"type": "string", "maxLength": 255},
@@ -73,6 +71,7 @@ var examples = map[string]any{
 	"VolumeDeletion":    api.VolumeDeletion{Name: "pgdata@3f9a2c1b", Engine: oneVolume().Engine, Outcome: api.DeletionRestorable},
 	"DeployedValue":     api.DeployedValue{Project: "shop", Version: "9f31c2e04be0a117"},
 	"Secret":            oneSecret(),
+	"WrittenSecret":     api.WrittenSecret{Secret: oneSecret(), Restarts: []string{"db"}},
 	"Token":             oneToken(),
 	"NewToken":          api.NewToken{Token: oneToken(), Value: "orch-api-2-…"},
 	"Receiver":          api.Receiver{Name: "ntfy", Format: api.ReceiverNtfy, Host: "ntfy.example", CreatedAt: noon, Sender: "n1"},
@@ -294,7 +293,6 @@ func parametersOf(t *testing.T, rt rest.Route) []any {
 		addHeader("Idempotency-Key")
 	}
 	if rt.Method == http.MethodPut {
-		addHeader("Orch-Format")
 		addHeader("Orch-Digest")
 	}
 	return list
@@ -306,7 +304,9 @@ func answers(s schemas, rt rest.Route) object {
 	for _, media := range rt.Media {
 		name, _, _ := strings.Cut(media, ";")
 		schema := object{"type": "string"}
-		if strings.HasPrefix(name, "application/") {
+		if name == "application/x-tar" {
+			schema["format"] = "binary"
+		} else if strings.HasPrefix(name, "application/") {
 			schema = s.of(reflect.TypeOf(rt.Out), false)
 		}
 		content[name] = object{"schema": schema}

@@ -30,7 +30,7 @@ var routeTable = []declaration{
 
 	// Services, storage and credentials.
 	listServices, getService,
-	listVolumes, getVolume, createVolume, removeVolume, verifyVolume,
+	listVolumes, getVolume, createVolume, removeVolume, verifyVolume, exportVolume, importVolume,
 	listCompleteVolumes, planVolumeDeletion, listDeletedVolumes, purgeVolume,
 	preparePath,
 	listSecrets, getSecret, createSecret, setSecret, sendValue, removeSecret,

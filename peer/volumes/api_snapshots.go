@@ -53,18 +53,7 @@ func (m *Manager) restoreVolume(ctx context.Context, creation api.VolumeCreation
 		return nil, err
 	}
 
-	// A listing does not wait for slow nodes, but one of them may have the best snapshot.
-	unreported := func(entry api.VolumeCopy) bool { return len(entry.Past) == 0 }
-	var silent string
-	if slices.ContainsFunc(copies, unreported) {
-		silent = m.addSnapshots(ctx, creation.From, copies, state.EngineWait)
-	}
-
-	node, snapshotTime, err := m.chooseSnapshot(creation, copies)
-	if api.CodeOf(err) == api.VolumeNotFound && silent != "" {
-		return nil, api.Errorf(api.NodeUnreachable, "node %s did not list its snapshots of %s", silent, creation.From).
-			WithHint("try again; to check the node, run: orch status")
-	}
+	node, snapshotTime, err := m.findSnapshot(ctx, creation, copies)
 	if err != nil {
 		return nil, err
 	}
@@ -96,6 +85,23 @@ func (m *Manager) checkNameUnused(ctx context.Context, name string) error {
 		return err
 	}
 	return api.Errorf(api.VolumeDiffers, "volume %s already exists: choose another name", name)
+}
+
+// findSnapshot is like chooseSnapshot, but first completes the listing.
+func (m *Manager) findSnapshot(ctx context.Context, creation api.VolumeCreation, copies []api.VolumeCopy) (api.NodeID, time.Time, error) {
+	// A listing does not wait for slow nodes, but one of them may have the best snapshot.
+	unreported := func(entry api.VolumeCopy) bool { return len(entry.Past) == 0 }
+	var silent string
+	if slices.ContainsFunc(copies, unreported) {
+		silent = m.addSnapshots(ctx, creation.From, copies, state.EngineWait)
+	}
+
+	node, snapshotTime, err := m.chooseSnapshot(creation, copies)
+	if api.CodeOf(err) == api.VolumeNotFound && silent != "" {
+		return "", time.Time{}, api.Errorf(api.NodeUnreachable, "node %s did not list its snapshots of %s", silent, creation.From).
+			WithHint("try again; to check the node, run: orch status")
+	}
+	return node, snapshotTime, err
 }
 
 // chooseSnapshot selects the snapshot to restore from the copies of a volume, and returns its node and its time.

@@ -6,7 +6,7 @@
 //   - Flows of the core request I/O on volumes: effects.go.
 //   - The loop consults it before it bids, accepts an award, or starts a task: bids.go and start.go.
 //   - Other nodes call it: manager.go lists the handlers.
-//   - Users call its methods of [api.Service]: the files api*.go and move*.go.
+//   - Users call its methods of [api.Service]: the files api*.go, archive*.go and move*.go.
 //
 // # Terms
 //
@@ -20,7 +20,7 @@
 // # Packages
 //
 //	migrate            moves a volume to a node that has no copy of it
-//	replicate          sends snapshots to copies; promotes, demotes and restores them
+//	replicate          sends snapshots to copies; promotes, demotes, restores and exports them
 //	scrub              verifies copies against their checksums, on request and weekly
 //	snapshot           a copy on the disk: its current snapshot, and undo records for earlier ones
 //	snapshot/retain    the retention policy for earlier snapshots
@@ -30,7 +30,7 @@
 //	erase              the only package that deletes data, and only for a stated reason
 //	paths              the directories and metadata files next to a volume, and its lock
 //	volumetest         fake engines and connected nodes, for tests
-//	internal/dirsync   finds the blocks and names in which two trees differ, as rsync does
+//	internal/dirsync   finds the blocks and names in which two trees differ, as rsync does; writes and reads tar archives
 //	internal/watch     lists changed files with fanotify, which spares dirsync a walk
 //	internal/ancestry  the snapshots and moves from which a volume's data descends; reveals diverged copies and superseded data
 //	internal/stream    gob messages to another node

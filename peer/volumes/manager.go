@@ -44,6 +44,7 @@ type Manager struct {
 	cfg     *state.Config      // shorthand for state.Config
 	log     logrus.FieldLogger // shorthand for state.Log
 	alerter Alerter
+	tunnels *tunnel.Tunnel // may be nil in tests
 
 	// canCopy is true if a driver gives access to the files of volumes, and tunnels to other nodes are available. Otherwise the other
 	// fields of this block are nil.
@@ -52,6 +53,7 @@ type Manager struct {
 	locks      *paths.Locks          // held by whoever changes a volume's directories
 	migrator   *migrate.Migrator     // moves named volumes from and to other nodes
 	replicator *replicate.Replicator // sends and receives copies of named volumes
+	exporter   *replicate.Exporter   // writes volumes and snapshots as archives
 	scrubber   *scrub.Scrubber       // verifies the copies on this node
 
 	trash     *trash.Bin
@@ -80,6 +82,7 @@ func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
 		cfg:     &s.Config,
 		log:     s.Log,
 		alerter: alerter,
+		tunnels: tunnels,
 		canCopy: files != nil && tunnels != nil,
 	}
 	if state.DriverWith[runtime.EngineRenamer](s) != nil {
@@ -108,6 +111,10 @@ func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
 	m.loadMounts()
 	if m.canCopy {
 		m.setUpTransfers(diskGuard{FilesDriver: files, state: s}, tunnels)
+		m.exporter = replicate.NewExporter(m.replicator, filepath.Join(m.cfg.Dir.Path, "exports"), roomAt)
+	}
+	if tunnels != nil {
+		m.handleArchiveStreams()
 	}
 
 	m.registerHandlers()
@@ -207,6 +214,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	if m.canCopy {
 		work.Go(func() { m.watchViews(ctx) })
 		work.Go(func() { m.finishImports(ctx) })
+		work.Go(m.exporter.RemoveLeftovers)
 		work.Go(func() { m.scrubber.Run(ctx) })
 	}
 	work.Wait()

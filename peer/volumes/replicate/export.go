@@ -152,13 +152,13 @@ func (g *volumeGroup) pauseOnce(ctx context.Context, maxPause time.Duration, sto
 	return pass, nil
 }
 
-// SnapshotOf writes a snapshot from this node's replica of a volume.
+// SnapshotOf writes a snapshot that this node has of a volume.
 func (x *Exporter) SnapshotOf(ctx context.Context, name string, at time.Time, w io.Writer) error {
-	files, err := x.rep.cfg.Engine.VolumeFiles(ctx, name)
+	dir, err := x.rep.snapshotSource(ctx, name, at)
 	if err != nil {
 		return err
 	}
-	return x.Snapshot(ctx, files.Dir, at, w)
+	return x.Snapshot(ctx, dir, at, w)
 }
 
 // Snapshot writes a snapshot from the replica next to a data directory. The replica can be updated meanwhile.
@@ -255,7 +255,7 @@ func (x *Exporter) viaScratch(ctx context.Context, dataDir string, w io.Writer, 
 // checkRoom fails if the disk of dir would be nearly full after so many more bytes. The tasks that use the disk need what is left.
 func (x *Exporter) checkRoom(dir string, bytes int64) error {
 	room, err := x.roomAt(dir)
-	if err != nil {
+	if err != nil || room.Size == 0 { // some file systems do not report their size
 		return err
 	}
 

@@ -56,6 +56,14 @@ func (f *Fake) LoadImage(_ context.Context, _ api.ImageLoad, archive io.Reader) 
 	return err
 }
 
+// ExportVolume writes nothing.
+func (f *Fake) ExportVolume(context.Context, api.VolumeExport, io.Writer) error { return f.Err }
+
+// ImportVolume reads nothing.
+func (f *Fake) ImportVolume(context.Context, api.VolumeImport, io.Reader) ([]api.VolumeCopy, error) {
+	return f.VolumeList, f.Err
+}
+
 // These requests get the answers of a cluster that has nothing to report.
 
 func (f *Fake) Alerts(context.Context) ([]api.Alert, error)               { return nil, f.Err }

@@ -35,7 +35,8 @@ restored for 24 hours. Data that a move or a failover would overwrite is set asi
 volume, and kept until you remove it.`,
 	}
 	return cli.Parent(cmd, newVolumeListCommand(env), newVolumeInspectCommand(env), newVolumeCreateCommand(env),
-		newVolumeRemoveCommand(env), newVolumeHistoryCommand(env), newVolumeRestoreCommand(env), newVolumeVerifyCommand(env))
+		newVolumeRemoveCommand(env), newVolumeHistoryCommand(env), newVolumeRestoreCommand(env), newVolumeVerifyCommand(env),
+		newVolumeExportCommand(env), newVolumeImportCommand(env))
 }
 
 func newVolumeListCommand(env *console.Env) *cobra.Command {

@@ -1,0 +1,188 @@
+package volumes
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
+	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
+	"github.com/exitae337/orchestergo/peer/volumes/replicate"
+	"github.com/exitae337/orchestergo/peer/volumes/trash"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/util/disk"
+)
+
+// This file implements [api.VolumeArchiver].
+
+// ExportVolume implements [api.VolumeArchiver].
+func (m *Manager) ExportVolume(ctx context.Context, export api.VolumeExport, archive io.Writer) error {
+	source := api.VolumeCreation{From: export.Name, At: record.TimeOrNil(export.At)}
+	node, req, err := m.locateExport(ctx, source, source.At != nil)
+	if err != nil {
+		return err
+	}
+	return m.transferArchive(ctx, node, req, nil, archive)
+}
+
+// locateExport returns the node that has the data which the fields From, At and Node select, and the request to export it there. For a
+// live volume, that is a snapshot or the present data.
+func (m *Manager) locateExport(ctx context.Context, source api.VolumeCreation, ofSnapshot bool) (api.NodeID, archiveRequest, error) {
+	req := archiveRequest{Volume: source.From}
+	if err := m.state.Ready(); err != nil {
+		return "", req, err
+	}
+
+	if api.IsDeletedVolumeName(source.From) {
+		deleted, err := m.findDeleted(ctx, source.From, source.Node)
+		if err == nil {
+			req.At, err = deletedSnapshot(deleted, source.At)
+		}
+		return deleted.Node, req, err
+	}
+
+	entries, err := m.Volume(ctx, source.From)
+	if err != nil {
+		return "", req, err
+	}
+	var node api.NodeID
+	if ofSnapshot {
+		node, req.At, err = m.findSnapshot(ctx, source, entries)
+	} else {
+		node, err = m.nodeWithLiveData(entries)
+	}
+	return node, req, err
+}
+
+// nodeWithLiveData returns the node with the data that tasks use, given the listing of a volume.
+func (m *Manager) nodeWithLiveData(entries []api.VolumeCopy) (api.NodeID, error) {
+	first := entries[0]
+	if first.Path != "" { // an anonymous volume
+		return first.Node, nil
+	}
+	if first.Shared {
+		return "", api.Errorf(api.NotSupported, "volume %s is on network storage", first.Name).WithHint("back it up on its file server")
+	}
+
+	// A global job has a volume on each node.
+	if own := findEntry(entries, first.Name, m.state.ID); own != nil && own.Used && m.state.View().Index.IsMountedByGlobalJob(first.Name) {
+		return own.Node, nil
+	}
+
+	w := m.state.View()
+	primary := w.PrimaryOf(first.Name)
+	switch {
+	case primary == nil || primary.Lost || primary.AwaitsRestore():
+		return "", api.Errorf(api.VolumeNotFound, "no node has the live data of volume %s", first.Name).WithHint(exportSnapshotHint, first.Name)
+	case !w.IsReachable(primary):
+		return "", api.Errorf(api.NodeUnreachable, "volume %s is on node %s, which is down", first.Name, w.NameOf(w.NodeOfVolume(primary))).
+			WithHint(exportSnapshotHint, first.Name)
+	}
+	return w.NodeOfVolume(primary), nil
+}
+
+const exportSnapshotHint = "if it has a copy, export the newest snapshot: orch volume export %s --at 0s"
+
+// ImportVolume implements [api.VolumeArchiver].
+func (m *Manager) ImportVolume(ctx context.Context, load api.VolumeImport, archive io.Reader) ([]api.VolumeCopy, error) {
+	if err := (api.VolumeCreation{Name: load.Name}).Validate(); err != nil {
+		return nil, err
+	}
+	node, err := m.nodeForNewData(ctx, load.Name, load.Replace)
+	if err != nil {
+		return nil, err
+	}
+
+	req := archiveRequest{Volume: load.Name, Import: true, Replace: load.Replace}
+	if err := m.transferArchive(ctx, node, req, archive, io.Discard); err != nil {
+		return nil, err
+	}
+
+	entries, err := m.Volume(ctx, load.Name)
+	if api.CodeOf(err) == api.VolumeNotFound { // the record of a new volume is still on its way
+		m.waitForRecord(ctx, record.VolumeKey{Name: load.Name, Engine: m.state.View().Node(node).Engine()})
+		entries, _ = m.Volume(ctx, load.Name) // the import has succeeded, whatever the listing says
+	}
+	return entries, nil
+}
+
+// serveArchive exports or imports a volume of this node.
+func (m *Manager) serveArchive(ctx context.Context, req archiveRequest, in io.Reader, out io.Writer) error {
+	if !m.canCopy {
+		return api.Errorf(api.Invalid, "node %s: %v", m.cfg.Name, errNoVolumes)
+	}
+	if req.Import {
+		return m.importHere(ctx, req, in)
+	}
+
+	// The error cannot reach a client that has received a part of the archive, so it is logged too.
+	log := m.log.WithField("volume", req.Volume)
+	log.Info("client is exporting a volume")
+	if err := m.exportHere(ctx, req, out); err != nil {
+		log.WithError(err).Warn("failed to export a volume")
+		return m.explainExportError(err)
+	}
+	return nil
+}
+
+func (m *Manager) importHere(ctx context.Context, req archiveRequest, archive io.Reader) error {
+	fill := func(root *os.Root, reserve func(bytes int64) error) error {
+		err := dirsync.ReadArchive(archive, root, func(bytes int64) error { return errors.Join(ctx.Err(), reserve(bytes)) })
+		if errors.Is(err, dirsync.ErrBadArchive) {
+			return api.Errorf(api.Invalid, "%v", err)
+		}
+		return err
+	}
+	return m.installData(ctx, newData{Volume: req.Volume, Replace: req.Replace, Fill: fill})
+}
+
+func (m *Manager) exportHere(ctx context.Context, req archiveRequest, archive io.Writer) error {
+	if api.IsDeletedVolumeName(req.Volume) {
+		m.trash.Locate(ctx)
+		return m.trash.Use(req.Volume, func(entry *trash.Entry) error {
+			if req.At.IsZero() {
+				return replicate.ExportDir(entry.Path(trash.Data), archive)
+			}
+			return m.exporter.Snapshot(ctx, entry.Path(trash.Data), req.At, archive)
+		})
+	}
+	if !req.At.IsZero() {
+		return m.exporter.SnapshotOf(ctx, req.Volume, req.At, archive)
+	}
+
+	// The caller's view may be out of date. The volume of a copy is empty, and that of a former primary is outdated.
+	own := m.localVolume(req.Volume).Record
+	if own.IsReplica() || own.IsOutdated() {
+		return dirsync.ErrChanged
+	}
+	if err := m.fillFromReplica(ctx, req.Volume); err != nil {
+		return err
+	}
+
+	demand, _ := policy.Replicas(m.state.View()).DemandOf(req.Volume)
+	return m.exporter.Volume(ctx, req.Volume, time.Duration(demand.MaxPause), archive)
+}
+
+// explainExportError gives a failed export its error code and hint.
+func (m *Manager) explainExportError(err error) error {
+	const readDirectly = "a volume is read directly, without a pause or a copy, while its jobs are stopped"
+	failure := func(code api.Code) *api.Error { return api.Errorf(code, "node %s: %v", m.cfg.Name, err) }
+
+	switch {
+	case api.CodeOf(err) == api.NoSpace || disk.IsFull(err):
+		return failure(api.NoSpace).WithHint("free some disk space; %s", readDirectly)
+	case api.CodeOf(err) == api.VolumeInUse:
+		return failure(api.VolumeInUse).WithHint("%s", readDirectly)
+	case errors.Is(err, dirsync.ErrChanged):
+		return failure(api.VolumeInUse).WithHint("a task has started on the volume, or the volume has moved; try again")
+	case errors.Is(err, runtime.ErrNoVolume) || errors.Is(err, trash.ErrNotFound):
+		return failure(api.VolumeNotFound)
+	case errors.As(err, new(runtime.HiddenError)):
+		return failure(api.NotSupported)
+	}
+	return failure(api.Internal)
+}
