@@ -42,6 +42,12 @@ type Status struct {
 	// node that runs them.
 	OnlyNode string `json:"only_node,omitempty"`
 
+	// RollbackBlocked is set while a failed update is paused because a rollback would start an older image on data that the new image may
+	// have changed. It explains how to roll back anyway.
+	RollbackBlocked string `json:"rollback_blocked,omitempty"`
+	// RollbackImage is the image of the previous version, if it differs and an automatic rollback may start it on the job's data.
+	RollbackImage string `json:"rollback_image,omitempty"`
+
 	NextRun    *time.Time `json:"next_run,omitempty"`    // the time of the next scheduled run; omitted if the job is stopped
 	SkippedRun *time.Time `json:"skipped_run,omitempty"` // the last run that was skipped because the current run was still in progress
 }

@@ -14,7 +14,8 @@ type UpdateConfig struct {
 	// neither publishes nor listens on a port.
 	Order string `json:"order,omitempty"`
 	// FailureAction is the action to take if a new task fails before it has passed the Monitor period: "rollback" (the default) restores
-	// the job's earlier version, "pause" stops replacing tasks, and "continue" proceeds with the update.
+	// the job's earlier version, "pause" stops replacing tasks, and "continue" proceeds with the update. If the field is empty, the update
+	// pauses instead once a new image has run on the data of a known database server, or on data at a VOLUME of that image.
 	FailureAction string `json:"failure_action,omitempty"`
 	// MaxFailureRatio is the fraction of tasks that may fail before FailureAction applies; 0 by default.
 	MaxFailureRatio float64 `json:"max_failure_ratio,omitempty"`

@@ -27,7 +27,7 @@ const (
 	StorageVolume    StorageKind = "volume"    // a named volume
 	StorageDirectory StorageKind = "directory" // a bind mount of a host file or directory
 	// StorageAnonymous is an anonymous volume from a Compose file or an image's VOLUME instruction. It stays with its task through updates,
-	// moves and drains. It is not replicated, so the task starts without it if the node fails.
+	// moves and drains. It is not replicated. If the node fails, the task starts without it, unless it has a known database server's files.
 	StorageAnonymous StorageKind = "anonymous"
 )
 

@@ -163,6 +163,7 @@ type Container struct {
 
 	Network string // identifies its network namespace while it runs: containers with the same value share one; "" if not known
 
+	Declared  []string         // all VOLUME paths of the image, sorted
 	Kept      []string         // the VOLUME paths of the image at which the task's next container inherits a volume, sorted
 	Anonymous []AnonymousMount // all anonymous volumes that outlive the container, sorted by path
 

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -8,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -156,6 +158,7 @@ func (t *Tasks) noteContainer(assignment *record.Assignment, container *runtime.
 		assignment.ReusedContainer = container.ID // an earlier attempt created the container
 	}
 
+	t.noteDataChange(assignment, container)
 	assignment.OpenPorts = assignment.OpenPortsOf(t.index.Job(assignment.Key.Job), container)
 	assignment.OffNetwork = container.OnDefaultBridge
 	assignment.AnonymousVolumes = assignment.AnonymousVolumesOf(container)
@@ -167,6 +170,27 @@ func (t *Tasks) noteContainer(assignment *record.Assignment, container *runtime.
 	if container.State == runtime.Exited {
 		code := container.ExitCode
 		assignment.ExitCode = &code
+	}
+}
+
+// noteDataChange sets DataChangedBy at the first start of an attempt. It has to run before the container's anonymous volumes are recorded,
+// because it tells inherited ones from new ones.
+func (t *Tasks) noteDataChange(assignment *record.Assignment, container *runtime.Container) {
+	job := t.index.Job(assignment.Key.Job)
+	isFirstStart := assignment.StartedAt.IsZero() && !container.StartedAt.IsZero()
+	if !isFirstStart || job == nil || assignment.Hash != job.Hash {
+		return
+	}
+
+	var inherited []string
+	for _, mount := range container.Anonymous {
+		volume, isRecorded := t.index.Anonymous[assignment.Key.PinKey()].VolumeAt(mount.Path)
+		if isRecorded && !volume.Unmounted || slices.Contains(assignment.AnonymousPaths(), mount.Path) {
+			inherited = append(inherited, mount.Path)
+		}
+	}
+	if world.MayConvertData(job, assignment.Key.Slot, container.Declared, inherited) {
+		assignment.DataChangedBy = job.Version()
 	}
 }
 

@@ -190,6 +190,7 @@ func fromSummary(s container.Summary, labels runtime.Labels, before cachedContai
 		c.Network = before.Network
 		c.Health = before.Health
 		c.HealthReport = before.HealthReport
+		c.Declared = before.Declared
 		c.Kept = before.Kept
 		c.Anonymous = before.Anonymous
 	}
@@ -282,6 +283,7 @@ func containerOf(labels runtime.Labels, in container.InspectResponse) runtime.Co
 	s := in.State
 	c := runtime.Container{ID: in.ID, Labels: labels, State: stateOf(s.Status), StartedAt: timeOf(s.StartedAt)}
 	c.Anonymous = anonymousIn(labels.Job, in)
+	c.Declared = imageVolumes(in.Config)
 	c.Kept = declaredPaths(c.Anonymous)
 
 	switch {

@@ -213,7 +213,7 @@ func anonymousIn(job string, in container.InspectResponse) (all []runtime.Anonym
 		case slices.Contains(inherited, m):
 			found.Declared = true
 		case slices.Contains(own, m):
-			found.Declared = declares(in.Config, m.Destination)
+			found.Declared = slices.Contains(imageVolumes(in.Config), m.Destination)
 		case slices.Contains(shared, m.Destination):
 			found.Shared = true
 		default:
@@ -226,14 +226,13 @@ func anonymousIn(job string, in container.InspectResponse) (all []runtime.Anonym
 	return all
 }
 
-// declares reports whether the image of a container has target as a VOLUME. The engine copies these into the container's configuration.
-func declares(config *container.Config, target string) bool {
+// imageVolumes returns the sorted VOLUME paths of a container's image. The engine copies these into the container's configuration.
+func imageVolumes(config *container.Config) (paths []string) {
 	for declared := range config.Volumes {
-		if path.Clean(declared) == target {
-			return true
-		}
+		paths = append(paths, path.Clean(declared))
 	}
-	return false
+	slices.Sort(paths)
+	return paths
 }
 
 // declaredPaths returns the paths of those mounts that the image declares.

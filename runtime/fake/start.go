@@ -86,6 +86,7 @@ func (d *Driver) create(spec runtime.Spec) (*container, error) {
 		c.Network = owner.Network
 	}
 
+	c.Declared = does.Kept
 	c.Kept = declaredPaths(c.Anonymous)
 	d.containers[c.ID] = c
 	d.history = append(d.history, Entry{At: time.Now(), Event: Starting, ID: c.ID, Labels: l})

@@ -41,7 +41,8 @@ func describeTask(in Input, job *record.Job, slot record.SlotKey, kind api.Alert
 
 	switch kind {
 	case api.AlertTaskCrashing:
-		return describeCrashes(task)
+		message, command := describeCrashes(task)
+		return reason.Combine(message, status.WhyRollbackBlocked(in.World, job)), command
 	case api.AlertTaskUnhealthy:
 		// Suggest inspecting the task, because only the task has the output of the health check.
 		return reason.New(reason.TaskUnhealthy, slot), fmt.Sprintf(reason.RunInspect, slot)

@@ -38,6 +38,7 @@ func (f *forecast) displace(t *task) *displacedTask {
 func (f *forecast) decideSpecialCases(t *displacedTask) {
 	earlier := f.RunningOldInstance(t.job, t.Key)
 	oldInstanceSurvives := earlier != nil && earlier.Node != f.lost.ID
+	database := f.AnonymousDatabase(t.job, t.Key)
 
 	switch {
 	case t.job.Lifecycle().Global:
@@ -46,6 +47,8 @@ func (f *forecast) decideSpecialCases(t *displacedTask) {
 		t.setOutcome(api.FateEnds, lacksNothing, reason.New(reason.LossAtMostOnce))
 	case oldInstanceSurvives:
 		t.setOutcome(api.FateUnknown, lacksNothing, reason.New(reason.LossReplaced, f.NameOf(earlier.Node)))
+	case database != nil:
+		t.setOutcome(api.FateDown, api.LackCopy, reason.New(reason.LossNoCopy, f.DescribeDatabase(database)))
 	case f.IsFrozen(t.job, t.Key.Slot):
 		t.setOutcome(api.FateDown, api.LackNode, reason.New(reason.LossFrozen, f.NameOf(f.lost.ID)))
 	}

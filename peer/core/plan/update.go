@@ -14,10 +14,10 @@ import (
 const failuresToStart = 2
 
 // planRollback returns the action that restores the job's previous version, or nil if no rollback is due. A job is rolled
-// back when more new tasks have failed than it tolerates.
+// back when more new tasks have failed than it tolerates, unless its data rules that out.
 func planRollback(w *world.World, job *record.Job, slots tally) *action.RollBack {
 	withinTolerance := len(slots.failedUpdates) <= job.Spec.MayFail(slots.desired)
-	if withinTolerance || !job.MayRollBack() {
+	if withinTolerance || !job.MayRollBack() || w.IsRollbackBlocked(job) {
 		return nil
 	}
 

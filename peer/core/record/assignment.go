@@ -104,6 +104,9 @@ type Assignment struct {
 	// ReplacedHash is the task's own hash if the task was stopped so that the next attempt can start, and during a move. See
 	// [Assignment.OnRebalanceTrial].
 	ReplacedHash string `json:"replaces,omitempty"`
+	// DataChangedBy is the last version of the job whose new image has run on data that the previous image may be unable to read, or 0.
+	// Later attempts inherit it.
+	DataChangedBy uint64 `json:"data_changed_by,omitempty"`
 	// RequiredPorts lists the published TCP ports on which the old instance accepts connections, such as "80 443". This attempt is not
 	// good until it listens on them too, and the field is cleared then.
 	RequiredPorts string `json:"answered,omitempty"`

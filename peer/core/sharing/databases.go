@@ -68,9 +68,28 @@ func DatabaseOf(spec api.Job) (DataFiles, bool) {
 		return DataFiles{}, false
 	}
 
+	files, found := serverFiles(spec)
+	return files, found && isWritten(spec, files.Mount)
+}
+
+// DatabasePath returns the container path of the mount in which a well-known database server keeps its files, or "". Besides the
+// job's own mounts, it considers a task's anonymous volumes at the given paths.
+func DatabasePath(spec api.Job, anonymous []string) string {
+	var mounts []api.Volume
+	for _, target := range anonymous {
+		mounts = append(mounts, api.AnonymousVolume(spec.Name, target))
+	}
+	spec.Volumes = append(mounts, spec.Volumes...)
+
+	files, _ := serverFiles(spec)
+	return files.Mount.Target
+}
+
+// serverFiles returns the data files of whichever well-known server the job runs.
+func serverFiles(spec api.Job) (DataFiles, bool) {
 	for _, s := range servers {
 		if files, found := s.filesOf(spec); found {
-			return files, isWritten(spec, files.Mount)
+			return files, true
 		}
 	}
 	return DataFiles{}, false

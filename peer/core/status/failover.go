@@ -31,6 +31,10 @@ func dataOwner(w *world.World, job *record.Job, key record.SlotKey, holders *wor
 // WhyNoFailoverYet explains when a task whose volume is unreachable will fail over to a copy, or why it will not. It
 // returns nil if automatic failover is not set up or there is no usable copy.
 func WhyNoFailoverYet(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
+	if w.AnonymousDatabase(job, key) != nil {
+		return nil // no copy has the database
+	}
+
 	for _, name := range job.Spec.BindingVolumes(key.Slot) {
 		if !anyReplica(w.Volumes(name)) {
 			continue

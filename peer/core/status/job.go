@@ -44,7 +44,9 @@ func OfJob(w *world.World, job *record.Job) *api.Status {
 	if why == nil && job.HasCanaries() {
 		why = reason.New(reason.CanariesWait, job.Spec.Name)
 	}
-	status.Reason = why.String()
+	status.RollbackImage = rollbackImage(w, job)
+	status.RollbackBlocked = WhyRollbackBlocked(w, job).String()
+	status.Reason = reason.Join(why.String(), status.RollbackBlocked)
 	fillSchedule(w, job, &status)
 
 	if status.State == api.JobRunning && status.Running > 1 {
@@ -178,7 +180,7 @@ func withTaskName(key record.SlotKey, why *reason.Reason) *reason.Reason {
 // whyNotRolledBack returns a reason if the assignment is a failed update whose automatic rollback is blocked because
 // too many members are unreachable. Otherwise it returns nil.
 func whyNotRolledBack(w *world.World, job *record.Job, assignment *record.Assignment) *reason.Reason {
-	if !isFailedUpdate(job, assignment) || !job.MayRollBack() {
+	if !isFailedUpdate(job, assignment) || !job.MayRollBack() || w.IsRollbackBlocked(job) {
 		return nil
 	}
 	if w.SeesHalfOfMembers() || w.SeesAllDataOf(job) {
@@ -187,6 +189,47 @@ func whyNotRolledBack(w *world.World, job *record.Job, assignment *record.Assign
 
 	alive, all := w.MembersAlive()
 	return reason.New(reason.NotRolledBack, alive, all, job.Spec.Name)
+}
+
+// WhyRollbackBlocked returns a reason if an update has failed, and the job's data keeps it from rolling back. Otherwise it returns nil.
+func WhyRollbackBlocked(w *world.World, job *record.Job) *reason.Reason {
+	if !job.MayRollBack() || job.Spec.Update.FailureAction == api.FailureContinue || !w.IsRollbackBlocked(job) {
+		return nil
+	}
+
+	// The reason stays while a failed task is retried.
+	hasFailed := func(task *record.Assignment) bool {
+		return task.ReplacedHash != "" && (task.State == api.Failed || !task.Crashes.Last.IsZero())
+	}
+	if !anyUpdatedTask(w, job, hasFailed) {
+		return nil
+	}
+	return reason.New(reason.RollbackBlocked, job.Spec.Name)
+}
+
+// rollbackImage returns the value of [api.Status.RollbackImage].
+func rollbackImage(w *world.World, job *record.Job) string {
+	if !world.ChangesImage(job) || job.Rollback != nil || w.IsRollbackBlocked(job) {
+		return ""
+	}
+
+	// A task that is starting may have run on the data by the time that a client acts.
+	isStarting := func(task *record.Assignment) bool { return task.State.Live() && task.StartedAt.IsZero() }
+	if job.Spec.Update.FailureAction != api.FailureRollback && anyUpdatedTask(w, job, isStarting) {
+		return ""
+	}
+	return job.Previous.PinnedImage()
+}
+
+// anyUpdatedTask reports whether the predicate holds for an attempt of the job's current version.
+func anyUpdatedTask(w *world.World, job *record.Job, matches func(*record.Assignment) bool) bool {
+	for slot := range w.DesiredSlots(job) {
+		task := w.AssignmentOf(job.Slot(slot))
+		if task != nil && task.Hash == job.Hash && matches(task) {
+			return true
+		}
+	}
+	return false
 }
 
 // isFailedUpdate reports whether the attempt failed while it was updating its slot to the job's current version.

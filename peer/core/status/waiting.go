@@ -154,7 +154,7 @@ func whyDataUnavailable(w *world.World, job *record.Job, key record.SlotKey) *re
 		return whyRequiredNodeGone(w, job)
 	}
 	if w.AnyUp(holders) {
-		return nil
+		return whyDatabaseStays(w, job, key)
 	}
 
 	// A task that is waiting for another task or for a former primary gets no recovery advice.
@@ -169,6 +169,15 @@ func whyDataUnavailable(w *world.World, job *record.Job, key record.SlotKey) *re
 		return why
 	}
 	return describeUnavailableDataNodes(w, dataJob, dataKey, holders)
+}
+
+// whyDatabaseStays returns a reason if a task has no node because its anonymous database is on a live node that cannot send it, or nil.
+func whyDatabaseStays(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
+	database := w.AwaitedDatabase(job, key)
+	if database == nil || w.Condition(job, key) != world.Unserved {
+		return nil
+	}
+	return reason.Combine(reason.New(reason.CannotSendDatabase, w.DescribeDatabase(database)), reason.New(reason.HintLeaveAnonymous, key))
 }
 
 // describeUnavailableDataNodes explains that a task cannot start because no node with its data is available, and lists the
@@ -212,6 +221,9 @@ func describeSplitData(w *world.World, job *record.Job, key record.SlotKey, hold
 func adviseMove(w *world.World, job *record.Job, key record.SlotKey, holders *world.Holders) *reason.Reason {
 	if holders.Fenced {
 		return reason.New(reason.HintMoveOnceStopped, key)
+	}
+	if w.AwaitedDatabase(job, key) != nil {
+		return reason.New(reason.HintLeaveAnonymous, key)
 	}
 	if advice := adviseUsingCopy(w, job, key); advice != nil {
 		return advice

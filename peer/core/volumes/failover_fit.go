@@ -13,10 +13,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// slotsToRunAfterFailover lists the slots of a volume group that are to run after a failover.
+// slotsToRunAfterFailover lists the slots of a volume group that are to run after a failover. A task whose database is in an
+// anonymous volume is not among them, because no copy has that volume.
 func slotsToRunAfterFailover(w *world.World, group record.VolumeGroup) (wanted []record.SlotKey) {
 	for _, key := range policy.Replicas(w).FailoverSlots(group) {
-		if w.Index.Job(key.Job).WantsSlot(key.Slot) {
+		job := w.Index.Job(key.Job)
+		if job.WantsSlot(key.Slot) && w.AnonymousDatabase(job.VersionForSlot(key.Slot), key) == nil {
 			wanted = append(wanted, key)
 		}
 	}

@@ -197,7 +197,8 @@ func (m *Manager) noteTransferError(move action.Migrate, state *migration, err e
 // mayAbandon reports whether the slot's task may move without its anonymous volumes if they cannot be transferred.
 // The failure is permanent if this agent has no access to the files of volumes.
 func (m *Manager) mayAbandon(w *world.World, move action.Migrate, key record.SlotKey, set *record.AnonymousSet, permanent bool) bool {
-	if userChoseTarget(move) {
+	job := m.jobOf(key)
+	if userChoseTarget(move) || w.AnonymousDatabase(job, key) != nil {
 		return false
 	}
 	if w.Node(m.self).IsEvacuating() || m.bug == planted.StopsForBlockedMove {
@@ -205,7 +206,6 @@ func (m *Manager) mayAbandon(w *world.World, move action.Migrate, key record.Slo
 	}
 
 	// A task has to follow its other data, unless its previous version can keep running here.
-	job := m.jobOf(key)
 	if move.Forced {
 		return !awaitsUpdate(job, w.AssignmentOf(key))
 	}

@@ -64,6 +64,14 @@ func (m *Manager) MoveToReplica(key record.SlotKey, target api.Node, promoted Pr
 		return records, err
 	}
 
+	if set := m.recordWithoutDatabase(w, key, target.ID); set != nil {
+		encoded, err := set.Record(now)
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, encoded)
+	}
+
 	pin := m.pinAfterMove(w, job, key, target)
 	if pin == nil {
 		return records, nil

@@ -96,7 +96,11 @@ func volumesFrom(w *World, job, owner *record.Job) *record.AnonymousSet {
 func (w *World) serviceAnonymousSet(step *record.Job, key record.SlotKey) *record.AnonymousSet {
 	recorded := w.InheritableAnonymous(&step.Spec, key)
 	set := recorded.Filter(func(volume record.AnonymousVolume) bool { return stepMounts(step, volume) })
-	if set == nil || !w.IsAnonymousAvailable(step, set) {
+	if set == nil {
+		return nil
+	}
+	service := w.AnonymousOwner(&step.Spec, key)
+	if !w.IsAnonymousAvailable(step, set) && w.AwaitedDatabase(w.Job(service.Job), service) == nil {
 		return nil // the service would start without them too
 	}
 	if stepMayRunOn(w, step, key, set.Node) {

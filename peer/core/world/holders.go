@@ -78,8 +78,8 @@ func (w *World) DataHolders(job *record.Job, key record.SlotKey) *Holders {
 	return storageHolders(w, job, key)
 }
 
-// storageHolders returns the nodes that store all host directories and named volumes of a task. Copies of a volume do
-// not count.
+// storageHolders returns the nodes that store all host directories and named volumes of a task, and its [World.AwaitedDatabase].
+// Copies of a volume do not count.
 //
 // A nil result means that no such data restricts the task. A result without nodes means that it must not start
 // anywhere.
@@ -102,10 +102,10 @@ func storageHolders(w *World, job *record.Job, key record.SlotKey) *Holders {
 			return &Holders{Why: why}
 		}
 		if primary := w.PrimaryFor(job, key, name); primary != nil {
-			holders = restrictToVolume(w, holders, primary)
+			holders = restrictTo(holders, w.NodesWithVolume(primary), w.DescribeVolume(primary))
 		}
 	}
-	return holders
+	return restrictToDatabase(w, holders, job, key)
 }
 
 // HoldersAfterMove returns the nodes that have the slot's data once a user has moved it to the target. Named volumes belong to all nodes
@@ -118,10 +118,8 @@ func (w *World) HoldersAfterMove(key record.SlotKey, target api.NodeID) *Holders
 	return &Holders{Nodes: w.NodesWithVolume(&record.Volume{Node: target, Key: record.VolumeKey{Engine: engine}})}
 }
 
-// restrictToVolume narrows the holders, in place, to the nodes that have the volume. Nil holders stand for all nodes.
-func restrictToVolume(w *World, holders *Holders, volume *record.Volume) *Holders {
-	nodes := w.NodesWithVolume(volume)
-	location := w.DescribeVolume(volume)
+// restrictTo narrows the holders, in place, to the nodes that have the data at that location. Nil holders stand for all nodes.
+func restrictTo(holders *Holders, nodes []api.NodeID, location *reason.Reason) *Holders {
 	if holders == nil {
 		return &Holders{Nodes: nodes, Why: location}
 	}

@@ -101,11 +101,11 @@ func TestRollbackKeepsTheNodeDirectory(t *testing.T) {
 
 func TestMountsOfAFailedReleaseGoBack(t *testing.T) {
 	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
-		h.release("db: image: db:1, volumes: ['old:/d']", "files: image: files:1, volumes: ['new:/f']", "web: image: app:1")
-		h.services("db: image: db:2, volumes: ['/d']", "files: image: files:2, volumes: ['new:/f', '/cache']", "web: image: app:bad")
-		h.want("deploy --atomic", exit.Failed, "warning: db no longer mounts shop-db_d at /d", "files is not rolled back and keeps files:2")
+		h.release("db: image: db:1, volumes: ['old:/d']", "files: image: mysql:1, volumes: ['new:/var/lib/mysql']", "web: image: app:1")
+		h.services("db: image: db:2, volumes: ['/d']", "files: image: mysql:2, volumes: ['new:/var/lib/mysql', '/cache']", "web: image: app:bad")
+		h.want("deploy --atomic", exit.Failed, "warning: db no longer mounts shop-db_d at /d", "files is not rolled back and keeps mysql:2")
 		h.wantService("db", "db:1 shop_old:/d") // db:2 has never seen this data
-		h.wantService("files", "files:2 shop_new:/f")
+		h.wantService("files", "mysql:2 shop_new:/var/lib/mysql")
 	})
 }
 
@@ -167,6 +167,19 @@ func TestRollbackSplitsNoServicesThatShareAnImage(t *testing.T) {
 		h.wantService("web", "app:1 shop_new:/uploads")
 		h.wantService("worker", "app:1")
 
+		// An atomic deploy takes the uploads for data only if the image declares them.
+		h.services(version("2", "app:bad")...)
+		h.want("deploy --atomic", exit.Failed)
+		h.wantService("web", "app:1 shop_new:/uploads")
+		h.wantService("worker", "app:1")
+
+		h.Play(func(s runtime.Spec) (b fake.Behaviour) {
+			if s.Labels.Job == "shop-web" {
+				b.Kept = []string{"/uploads"}
+			}
+			b.Ends, b.ExitCode = s.Image == "app:bad", 1
+			return b
+		})
 		h.services(version("3", "app:bad")...)
 		h.want("deploy --atomic", exit.Failed, "warning: worker is not rolled back and keeps app:3")
 		h.wantService("web", "app:3 shop_new:/uploads")

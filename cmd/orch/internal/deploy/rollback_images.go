@@ -2,12 +2,14 @@ package deploy
 
 import (
 	"iter"
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/peer/core/sharing"
 )
 
 // A service with data keeps its image in a rollback, because an older image may be unable to read newer data. Services that share an image
@@ -47,7 +49,7 @@ func (rp *rollbackPlanner) mayRunImage(service string, job, lastWriter api.Job) 
 func (rp *rollbackPlanner) keepImages(services []*rollbackService, history releaseHistory) error {
 	for _, s := range services {
 		// The newer image may have converted the data, so only --with-image lets an older one run on it.
-		if s.hasData() && !rp.mayRunImage(s.name, s.target, s.current) {
+		if s.hasData() && !rp.mayRunImage(s.name, s.target, s.current) && !rp.rollsBackAutomatically(s) {
 			s.keepsImage = true
 			rp.keptImages = append(rp.keptImages, s.name)
 		}
@@ -59,6 +61,18 @@ func (rp *rollbackPlanner) keepImages(services []*rollbackService, history relea
 		return nil
 	}
 	return rp.checkSharedImages(services, history)
+}
+
+// rollsBackAutomatically reports whether the rollback is that of an atomic deploy, and the node allows the service's target image on its
+// data.
+func (rp *rollbackPlanner) rollsBackAutomatically(s *rollbackService) bool {
+	status := rp.plan.stored[s.target.Name].Status
+	if !rp.opts.Atomic || status == nil || status.RollbackImage != s.target.PinnedImage() {
+		return false
+	}
+
+	// The node has judged only the mounts of the earlier version.
+	return reflect.DeepEqual(sharing.Written(s.next), sharing.Written(s.target))
 }
 
 // hasData reports whether the service has data that its current image may have changed.

@@ -201,8 +201,9 @@ var options = []option{
 	flag("update-order", "",
 		"start-first or stop-first\nby default the new task starts first, except in a service with one replica and no ports or domains",
 		func(j *api.Job, v string) { j.Update.Order = v }),
-	flag("update-failure-action", api.FailureRollback,
-		"rollback, pause or continue\napplies when a task fails soon after an update",
+	flag("update-failure-action", "",
+		"rollback, pause or continue\napplies when a task fails soon after an update; the default is to roll back, "+
+			"but to pause once a new image has run on a database or on a VOLUME's data",
 		func(j *api.Job, v string) { j.Update.FailureAction = v }),
 	flag("update-max-failure-ratio", 0.0, "fraction of tasks that may fail\nfrom 0 to 1; above it, the failure action applies",
 		func(j *api.Job, v float64) { j.Update.MaxFailureRatio = v }),

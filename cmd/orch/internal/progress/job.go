@@ -184,6 +184,8 @@ func (j *Job) endFailed(ctx context.Context, s Status) {
 	name := j.Name
 	isUpdate := len(s.Old) > 0 && !j.Retried
 	switch {
+	case s.rollbackBlocked() != "":
+		j.end(s, "The new version fails (see orch logs %s); %s", name, s.rollbackBlocked())
 	case !s.Job.Once() && s.Job.Over():
 		j.end(s, "The job will not be retried. See: orch logs %s · To retry: orch restart %s · To remove: orch rm %s", name, name, name)
 	case s.Job.Once():
@@ -203,6 +205,14 @@ func (j *Job) endFailed(ctx context.Context, s Status) {
 func (s Status) mayRollBack() bool {
 	isUpdate := len(s.Old) > 0 && !s.retried && s.Job.Type != api.BatchJob
 	return isUpdate && s.Job.RolledBack == nil && s.Job.Update.FailureAction != api.FailurePause
+}
+
+// rollbackBlocked returns the node's explanation if the job's data rules out the rollback of a failed update, or "".
+func (s Status) rollbackBlocked() string {
+	if s.Job.Status == nil {
+		return ""
+	}
+	return s.Job.Status.RollbackBlocked
 }
 
 // UntilGone waits until no task runs any more of the job whose status before it was stopped or removed is given. Tasks of a new job
