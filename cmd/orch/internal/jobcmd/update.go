@@ -64,7 +64,8 @@ Tasks are replaced one at a time, or in batches of --max-parallel. An old task s
 replacement has run for the --update-monitor duration and listens on the same published ports.
 Only then is the next task replaced. If the new task fails, or is not ready within
 --start-timeout, the job rolls back automatically and the exit code is 6. Use
---update-failure-action pause to pause the update instead.
+--update-failure-action pause to pause the update instead. By default it also pauses once a new
+image has run on a database, or on the data at a VOLUME of that image.
 If both tasks write to the same data or need the same port, the old task stops first, once the
 new image is pulled. So does the task of a service with one replica and no ports or domains,
 unless you set --update-order start-first.
