@@ -28,12 +28,9 @@ func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict biddi
 		assignment.AtNodeLimit = verdict.AtNodeLimit && previous.IsHealthy()
 	}
 
-	assignment.Writers.ColdStart = bd.cfg.FindsWriters && policy.IsColdStart(job, previous)
-	if bd.cfg.FindsWriters && previous != nil {
-		assignment.Writers = policy.WithTwinRole(assignment.Writers, w, job, previous)
-	}
-	if assignment.YieldsToTwins() && previous != nil {
-		bd.mounts.noteTwins(offer.key, policy.PastTwins(w, job, previous))
+	if bd.cfg.FindsWriters {
+		assignment.Writers.ColdStart = policy.IsColdStart(job, previous)
+		assignment.Writers = policy.WithTwinRole(assignment.Writers, w, job, offer.key)
 	}
 
 	if !job.Spec.StopFirst() {

@@ -26,7 +26,7 @@ func (h volumeHost) MissingDisk(k record.SlotKey) string { return h.c.Mounts.mis
 func (h volumeHost) Report(r action.Report, now time.Time) { h.c.Tasks.report(r, now) }
 
 func (h volumeHost) Busy(k record.SlotKey) bool {
-	// Such a task repeats its check without a break, but cannot pass it while its slot is locked; see checkTwins.
+	// Such a task repeats its check without a break, but cannot pass it while its slot is locked; see checkSharers.
 	if task := h.c.index.Slot(k); task != nil && task.AwaitsTwin() {
 		return false
 	}

@@ -26,7 +26,7 @@ const maxRemembered = 1024
 type NodeMemory struct {
 	Disks   policy.Disks                `json:"disks,omitempty"`
 	Volumes map[string]policy.VolumeUse `json:"volumes,omitempty"`
-	Pairs   []string                    `json:"pairs,omitempty"` // see [policy.Sharer.Pair] and [policy.Twin.Pair]
+	Pairs   []string                    `json:"pairs,omitempty"` // see [policy.Sharer.Pair]
 }
 
 // Disks returns the disks on which this node has seen data. The caller must not modify them.
@@ -124,8 +124,8 @@ func (m *Mounts) useOf(name string) policy.VolumeUse {
 func (m *Mounts) noteUse(spec *api.Job, key record.SlotKey, sharers []policy.Sharer) {
 	memory := m.memory()
 	for _, sharer := range sharers {
-		if sharer.IsRival() && !record.LifecycleOf(spec).Batch {
-			memory.Pairs = withRemembered(memory.Pairs, sharer.Pair(spec.Name))
+		if sharer.IsTwin() || sharer.IsRival() && !record.LifecycleOf(spec).Batch {
+			memory.Pairs = withRemembered(memory.Pairs, sharer.Pair(key))
 		}
 	}
 

@@ -13,7 +13,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/effect"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -146,11 +145,8 @@ func (f *taskFlow) checkDoubts(job *record.Job, attempt *record.Assignment, foun
 	}
 
 	// No effect may come between these steps and the pass, or two new services could both miss the other.
-	if isFirstStart && attempt.YieldsToWriters() {
-		found.add(f.describeRival(&job.Spec, found))
-	}
 	if isFirstStart && attempt.YieldsToTwins() {
-		if err := f.checkTwins(&job.Spec, attempt, &found); err != nil {
+		if err := f.checkSharers(&job.Spec, attempt, &found); err != nil {
 			return err
 		}
 	}
@@ -238,25 +234,6 @@ func (f *taskFlow) findOtherData(spec *api.Job, attempt *record.Assignment, foun
 		}
 	}
 	return absent, nil
-}
-
-// describeRival names a service of which the task would be a second instance, or returns nil.
-func (f *taskFlow) describeRival(spec *api.Job, found doubt) *reason.Reason {
-	t := f.tasks
-	if t.faults.Bug == planted.IgnoresRivals {
-		return nil
-	}
-
-	for _, sharer := range t.sharersOf(spec, f.start.Key, f.Now) {
-		if sharer.IsRival() && !slices.Contains(t.mounts.memory().Pairs, sharer.Pair(spec.Name)) {
-			if found.node != "" {
-				// The task probably has its own data, and is no replacement.
-				return reason.New(reason.SecondInstance, sharer.Job, sharer.Data)
-			}
-			return reason.New(reason.ReplaceRival, sharer.Explain(spec, f.start.Key.Slot), sharer.Job)
-		}
-	}
-	return nil
 }
 
 // hasPassed reports whether the attempt has passed the check of its data since this agent started.

@@ -272,7 +272,6 @@ func (f *taskFlow) noteMounts(driver string, key record.SlotKey) {
 	t.mounts.noteMounted(key, found, f.Now)
 	if t.cfg.FindsWriters {
 		t.mounts.noteUse(spec, key, t.sharersOf(spec, key, f.Now))
-		t.mounts.noteTwins(key, t.runningTwins(spec, key, f.Now))
 	}
 	t.mounts.save(f.Flow)
 }

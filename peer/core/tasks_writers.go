@@ -65,7 +65,6 @@ func (f *taskFlow) checkWriters() error {
 	}
 
 	search.Sharers = t.sharersOf(&job.Spec, start.Key, f.Now)
-	search.Twins = t.runningTwins(&job.Spec, start.Key, f.Now)
 	warning := cmp.Or(search.Warning(&job.Spec), t.mounts.describeDataOfOthers(&job.Spec, start.Key))
 	t.table.updateSlot(start.Key, start.Epoch, f.Now, func(assignment *record.Assignment) {
 		if assignment.AwaitsWriter() {
@@ -74,14 +73,6 @@ func (f *taskFlow) checkWriters() error {
 		assignment.Writers.SetWarning(warning)
 	})
 	return nil
-}
-
-// sharersOf lists the services of other jobs that write to a task's data.
-func (t *Tasks) sharersOf(spec *api.Job, key record.SlotKey, now time.Time) []policy.Sharer {
-	if !spec.Writes() {
-		return nil
-	}
-	return policy.Sharers(t.view(now), spec, key.Slot, t.mounts.hasPassed)
 }
 
 // refreshWriterWarning updates or clears the warning of a running task.
@@ -102,7 +93,6 @@ func (t *Tasks) refreshWriterWarning(f *flow.Flow, check action.CheckWriters) {
 	}
 
 	search.Sharers = t.sharersOf(spec, check.Key, f.Now)
-	search.Twins = t.runningTwins(spec, check.Key, f.Now)
 	t.table.updateSlot(check.Key, check.Epoch, f.Now, func(assignment *record.Assignment) {
 		assignment.Writers.SetWarning(search.Warning(spec))
 	})

@@ -27,7 +27,6 @@ import (
 
 const (
 	postgresOnApp = " -v app:/var/lib/postgresql/data postgres:17"
-	serversText   = "several database servers on the same files in app"
 	twinsFile     = `name: shop
 services:
   a: {image: 'postgres:17', volumes: ['data:/var/lib/postgresql/data']}
@@ -87,9 +86,6 @@ func TestReplicaOfDatabaseWaits(t *testing.T) {
 		r.must("volume create app --node n0")
 		r.must("run --name pg" + postgresOnApp)
 		got := r.run("scale pg 2").Want(t, exit.Waiting, "task pg.0 runs a database server", "--copies", "{{.Task.Slot}}", "orch scale pg 1")
-		if n := strings.Count(got.Err, serversText); n != 1 {
-			t.Errorf("got\n%swant one warning", got.Err)
-		}
 		if strings.Contains(got.Err, "orch rm") {
 			t.Errorf("got\n%swant no advice to remove the running database", got.Err)
 		}
@@ -208,12 +204,63 @@ func TestIdenticalDatabaseServiceWaitsAfterAnotherCommand(t *testing.T) {
 	})
 }
 
-func TestDatabaseServiceWithAnotherCommandRaisesAnAlert(t *testing.T) {
+func TestDatabaseServerWithAnotherCommandWaits(t *testing.T) {
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.must("volume create app --node n0")
 		r.must("run --name pg --label orch.project=shop" + postgresOnApp)
-		r.must("run --name tuned --label orch.project=shop"+postgresOnApp+" postgres -c fsync=on", "two servers would corrupt them")
+		for _, flags := range []string{"--name tuned --label orch.project=shop", "--name other", "--name once --type batch --restart no"} {
+			r.run("run "+flags+postgresOnApp+" postgres -c fsync=on").Want(t, exit.Waiting, "task pg.0 runs a database server")
+		}
+		r.must("run --name dump --label orch.project=shop" + postgresOnApp + " pg_receivewal -h postgres")
+		r.must("restart pg")
+		r.wantRunning("dump.0@n0", "pg.0@n0")
+
+		r.must("move tuned.0 n0")
+		r.wantRunning("dump.0@n0", "pg.0@n0", "tuned.0@n0")
 		r.wantAlertOf("tuned")
 	})
+}
+
+func TestDatabaseServerOnNetworkVolumeIsFrozen(t *testing.T) {
+	const nfs = "volume-opt=type=nfs,volume-opt=o=addr=nas,volume-opt=device=:/db"
+	for name, tt := range map[string]struct{ setup, job string }{
+		"declared": {job: " --mount source=app,target=/var/lib/postgresql/data," + nfs + " postgres:17"},
+		"existing": {setup: "volume create app --node n0 -o type=nfs -o o=addr=nas -o device=:/db", job: postgresOnApp},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withVolumes(t, func(t *testing.T, r *volumeRig) {
+				r.must("node cordon n1")
+				r.must("node cordon n2")
+				if tt.setup != "" {
+					r.must(tt.setup)
+				}
+				r.must("run --name pg" + tt.job)
+				r.must("node resume n1")
+				if tt.setup != "" {
+					r.must(strings.Replace(tt.setup, "n0", "n1", 1))
+				}
+				r.Pass(30 * time.Second)
+
+				// The container outlives its agent.
+				since := r.Now()
+				r.Kill(r.Nodes[0])
+				r.Pass(3 * time.Minute)
+				r.run("update -d pg -e A=1")
+				r.run("scale -d pg=2")
+				r.Pass(time.Minute)
+				r.run("rm -d pg")
+				r.run("run -d --name renamed" + tt.job)
+				r.Pass(3 * time.Minute)
+				r.run("rm -d renamed")
+				r.run("run -d --name pg" + tt.job)
+				r.Pass(time.Minute)
+				r.WantStarts(since, 0, "while the first server may be running")
+
+				r.must("node rm n0 --yes")
+				r.wantRunning("pg.0@n1")
+			})
+		})
+	}
 }
 
 func TestReplicaOfDatabaseDoesNotBlockFailover(t *testing.T) {
@@ -221,7 +268,7 @@ func TestReplicaOfDatabaseDoesNotBlockFailover(t *testing.T) {
 		r.must("volume create app --node n0")
 		r.write(0, "app", "first")
 		r.must("node cordon n2")
-		r.must("run -d --name pg --replicas 3 --copies 1 --copy-every 10s --failover-after 1m"+postgresOnApp, serversText)
+		r.must("run -d --name pg --replicas 3 --copies 1 --copy-every 10s --failover-after 1m" + postgresOnApp)
 		r.wantRunning("pg.0@n0")
 		r.wantCopies("app", "n1")
 
@@ -249,7 +296,7 @@ func TestIdenticalDatabaseServiceWaits(t *testing.T) {
 	shop := "compose -f " + clitest.Save(t, twinsFile) + " "
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.must("volume create app --node n0")
-		r.run(shop+"up -d --wait").Want(t, exit.Waiting, "two database servers on the same files in app", "--copies")
+		r.run(shop+"up -d --wait").Want(t, exit.Waiting, "runs a database server on the same files in app", "--copies")
 
 		first, second := "shop-a", "shop-b"
 		if task, _ := r.Nodes[2].Agent.Task(t.Context(), "shop-b.0"); task.State == api.Running {
@@ -272,36 +319,31 @@ func TestIdenticalDatabaseServiceWaits(t *testing.T) {
 }
 
 func TestReplicasOfDatabaseThatRanTogetherDoNotWait(t *testing.T) {
-	for name, stopsFirst := range map[string]bool{"running": false, "stopped": true} {
-		withSearch(t, name, func(t *testing.T, r searchRig) {
-			// The bug makes the nodes start both tasks, as 0.8.0 does. That release also remembers no pairs.
-			bug := planted.IgnoresRivals
-			r.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = bug })
-			r.connect()
-			r.Pass(10 * time.Second)
-			r.must("volume create app --node n0")
-			r.must("run --name pg --replicas 2" + postgresOnApp)
-			if stopsFirst {
-				r.must("stop pg")
-			}
-			testkit.Must(t, os.Remove(filepath.Join(r.Nodes[0].DataDir, identity.Mounts)))
-			bug = 0
-			r.Restart(r.Nodes...)
-			r.connect()
-			r.Pass(10 * time.Second)
+	withSearch(t, "after an upgrade", func(t *testing.T, r searchRig) {
+		// The bug makes the nodes start both tasks, as 0.8.0 does. That release also remembers no pairs.
+		bug := planted.IgnoresRivals
+		r.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = bug })
+		r.connect()
+		r.Pass(10 * time.Second)
+		r.must("volume create app --node n0")
+		r.must("run --name pg --replicas 2" + postgresOnApp)
+		testkit.Must(t, os.Remove(filepath.Join(r.Nodes[0].DataDir, identity.Mounts)))
 
-			if stopsFirst {
-				r.must("restart pg")
-			}
-			r.must("rm pg")
-			r.must("run --name pg --replicas 2" + postgresOnApp)
-			r.wantAlertOf("pg")
-			r.run("scale pg 3").Want(t, exit.Waiting)
-			r.wantRunning("pg.0@n0", "pg.1@n0")
-			r.must("move pg.2 n0")
-			r.wantRunning("pg.0@n0", "pg.1@n0", "pg.2@n0")
-		})
-	}
+		bug = 0
+		since := r.Now()
+		r.Restart(r.Nodes...)
+		r.connect()
+		r.wantRunning("pg.0@n0", "pg.1@n0")
+		r.WantStarts(since, 0, "the upgrade")
+
+		r.must("rm pg")
+		r.must("run --name pg --replicas 2" + postgresOnApp)
+		r.wantAlertOf("pg")
+		r.run("scale pg 3").Want(t, exit.Waiting)
+		r.wantRunning("pg.0@n0", "pg.1@n0")
+		r.must("move pg.2 n0")
+		r.wantRunning("pg.0@n0", "pg.1@n0", "pg.2@n0")
+	})
 }
 
 func TestReplicasThatShareOtherDataDoNotWait(t *testing.T) {
@@ -344,12 +386,12 @@ func TestWarningsOfSharedData(t *testing.T) {
 			want api.WarningCode
 			text string
 		}{
-			{spec("replicas", "shop", "postgres", "va", 2), api.WarnSecondWriter, "several database servers on the same files in va"},
+			{spec("replicas", "shop", "postgres", "va", 2), "", ""},
 			{spec("uploads", "shop", "web", "vb", 3), api.WarnSharedData, "share the volume vb"},
 			{spec("slots", "shop", "postgres", "c-{{.Task.Slot}}", 2), "", ""},
 			{spec("backup", "shop", "tar", "app", 1), "", ""},
-			{spec("twin", "shop", "postgres", "app", 1), api.WarnSecondWriter, "jobs twin and pg would run two database servers"},
-			{spec("rival", "news", "postgres", "app", 1), api.WarnSecondWriter, "job pg runs the same image and command on app"},
+			{spec("twin", "shop", "postgres", "app", 1), "", ""},
+			{spec("rival", "news", "postgres", "app", 1), "", ""},
 			{spec("stranger", "news", "web", "app", 1), api.WarnSecondWriter, "job pg can also write to app"},
 		} {
 			job, mount := tt.job, tt.job.Volumes[0]
@@ -374,11 +416,6 @@ func TestWarningsOfSharedData(t *testing.T) {
 				}
 			}
 			r.must("rm " + job.Name)
-		}
-
-		scaled, err := client.Scale(t.Context(), "pg", 2, api.WriteOptions{})
-		if err != nil || len(scaled.Warnings) != 1 || scaled.Warnings[0].Subject != "app" {
-			t.Errorf("got %+v (%v) for a second task, want a warning about app", scaled.Warnings, err)
 		}
 	})
 }

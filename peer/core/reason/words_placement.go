@@ -199,7 +199,7 @@ const (
 	LossNoCapacity  Code = "no eligible node has %s free"
 	LossNoNode      Code = "no other node is eligible"
 	LossPortOrLimit Code = "on every other eligible node, the port is in use or the per-node task limit is reached"
-	LossFrozen      Code = "with --on-partition freeze, the task cannot be replaced before you run: orch node rm %s"
+	LossFrozen      Code = "the task is frozen, and cannot be replaced before you run: orch node rm %s"
 	LossNoCopy      Code = "%s, and no reachable node has a copy to fail over to"
 	LossNoVotes     Code = "too few nodes would remain for an automatic failover; " +
 		"to start from a copy manually, you would run: orch move %s NODE"

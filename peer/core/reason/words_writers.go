@@ -23,10 +23,6 @@ const (
 
 // The warnings for a write after which several tasks write to the same data.
 const (
-	PlanServers     Code = "the tasks of job %s would run several database servers on the same files in %s, which would corrupt them"
-	PlanTwin        Code = "jobs %s and %s would run two database servers on the same files in %s, which would corrupt them"
-	PlanServersHint Code = "to " + copiesOrSlots
-
 	PlanSharedVolume    Code = "the tasks of job %s share the volume %s; this is safe only if the program can share its files"
 	PlanSharedDirectory Code = "the tasks of job %s that run on one node share %s; this is safe only if the program can share its files"
 	PlanSharedHint      Code = "to " + volumePerSlot

@@ -43,7 +43,7 @@ func (w *Writers) SetWarning(warning *reason.Reason) {
 // YieldsToWriters reports whether the attempt's next start would wait for another writer.
 func (a *Assignment) YieldsToWriters() bool { return a.Writers.ColdStart && a.StartedAt.IsZero() }
 
-// YieldsToTwins reports whether the attempt's next start would wait for another database server of its project.
+// YieldsToTwins reports whether the attempt's next start would wait for another database server.
 func (a *Assignment) YieldsToTwins() bool {
 	return a.YieldsToWriters() || a.Writers.NewServer && a.StartedAt.IsZero()
 }

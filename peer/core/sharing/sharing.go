@@ -8,8 +8,7 @@
 //	orch deploy                    a service of another project         SameImage (*)  warning; refusal in a node directory
 //	a new task                     a container that orch did not start  SameImage      wait
 //	a new task                     a service of another project         SameProgram    wait
-//	a new task                     a service of its project             IsTwin         wait
-//	a new task                     a replica of its job                 Database       wait
+//	a new task                     any other task                       Database       wait
 //	a write of a job               a replica of that job                Data           warning
 //
 // (*) The same Compose project or service name is enough too.
@@ -34,9 +33,6 @@ type Overlap struct {
 
 	Database string // the volume or directory in which both run a database server on the same files, or ""
 }
-
-// IsTwin reports whether two jobs are identical database servers on the same files.
-func (o Overlap) IsTwin() bool { return o.SameProgram && o.Database != "" }
 
 // logDir holds no database, and separate instances of a program often share it.
 const logDir = "/var/log"

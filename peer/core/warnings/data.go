@@ -170,7 +170,8 @@ func NetworkVolume(job api.Job, entries []api.VolumeCopy) []api.Warning {
 		if mount.Anywhere() || shared && !job.StaysOnNode(mount.Source) {
 			detail := fmt.Sprintf("job %s writes to the network volume %s. If a task's node becomes unreachable, "+
 				"the task and its replacement may write to the same files", job.Name, mount.Source)
-			return one(api.WarnNetworkVolume, mount.Source, detail, "to prevent this (required for databases), set on_partition to freeze")
+			const hint = "to prevent this (required for databases), use --on-partition freeze (x-orch-on-partition in a Compose file)"
+			return one(api.WarnNetworkVolume, mount.Source, detail, hint)
 		}
 	}
 	return nil

@@ -1,7 +1,7 @@
 package warnings
 
-// This file warns of a write after which several tasks write to the same data. Whether one of them has to wait is decided by
-// its node; see [policy.Twins] and [policy.Sharers].
+// This file warns of a write after which several tasks write to the same data. A task that waits instead, as its node decides,
+// gets no warning; see [policy.Sharers].
 
 import (
 	"reflect"
@@ -24,15 +24,10 @@ func (w Write) replicasOnSameData() []api.Warning {
 	return OfReplicas(w.Old.Spec, w.Next.Spec)
 }
 
-// OfReplicas warns if a change makes the tasks of a service share data, or adds a database server to the same files. Old is zero
-// for a new job.
+// OfReplicas warns if a change makes the tasks of a service share data. Old is zero for a new job.
 func OfReplicas(old, next api.Job) []api.Warning {
 	before, after := overlapOfReplicas(old), overlapOfReplicas(next)
-	if after.Database != "" && (after.Database != before.Database || next.MaxTasks() > old.MaxTasks()) {
-		detail := reason.New(reason.PlanServers, next.Name, after.Database)
-		return sharingWarning(api.WarnSecondWriter, after.Database, detail, reason.New(reason.PlanServersHint))
-	}
-	if after.Data == "" || before.Data != "" {
+	if after.Data == "" || after.Database != "" || before.Data != "" {
 		return nil
 	}
 
@@ -57,19 +52,7 @@ func overlapOfReplicas(spec api.Job) sharing.Overlap {
 	return sharing.Classify(sharing.Task(&spec, 0), sharing.Task(&spec, 1))
 }
 
-// OfTwins warns if two services of one project are identical database servers on the same files.
-func OfTwins(job, other api.Job) []api.Warning {
-	isService := func(spec api.Job) bool { return !record.LifecycleOf(&spec).Batch && spec.Replicas > 0 }
-	overlap := sharing.Classify(job, other)
-	if !overlap.IsTwin() || !isService(job) || !isService(other) {
-		return nil
-	}
-
-	detail := reason.New(reason.PlanTwin, job.Name, other.Name, overlap.Database)
-	return sharingWarning(api.WarnSecondWriter, overlap.Database, detail, reason.New(reason.PlanServersHint))
-}
-
-// secondWriters warns of the services of other jobs beside which the job's tasks would wait, or run with a warning.
+// secondWriters warns of the services of other jobs beside which the job's tasks would run.
 func (w Write) secondWriters() (warnings []api.Warning) {
 	next := &w.Next.Spec
 	keepsWriting := w.Old != nil && w.Old.ShouldRun() && reflect.DeepEqual(sharing.Written(w.Old.Spec), sharing.Written(*next))
@@ -77,23 +60,18 @@ func (w Write) secondWriters() (warnings []api.Warning) {
 		return nil
 	}
 
-	for _, other := range policy.ServicesThatMayWrite(w.World(), policy.WrittenMounts(next, 0)) {
-		if other.Spec.Name == next.Name || !other.ShouldRun() {
+	for _, other := range policy.JobsThatMayWrite(w.World(), policy.WrittenMounts(next, 0)) {
+		if other.Spec.Name == next.Name || !other.ShouldRun() || other.Lifecycle().Batch {
 			continue
 		}
+
 		overlap := sharing.Classify(*next, other.Spec)
-		if overlap.Data == "" || !w.mayMeet(other, overlap.Data) {
+		sharer := policy.Sharer{Overlap: overlap, Task: other.Slot(0), OtherProject: policy.OwnerOf(next) != policy.OwnerOf(&other.Spec)}
+		waits := sharer.IsTwin() || sharer.IsRival() && !w.Next.Lifecycle().Batch
+		if overlap.Data == "" || waits || !w.mayMeet(other, overlap.Data) {
 			continue
 		}
 
-		// Only in the job's own project may a warning depend on the other job's variables.
-		otherProject := policy.OwnerOf(next) != policy.OwnerOf(&other.Spec)
-		if twins := OfTwins(*next, other.Spec); twins != nil && !otherProject {
-			warnings = append(warnings, twins...)
-			continue
-		}
-
-		sharer := policy.Sharer{Job: other.Spec.Name, Data: overlap.Data, SameProgram: overlap.SameProgram, OtherProject: otherProject}
 		if why := policy.WarnOfSharers(next, []policy.Sharer{sharer}); why != nil {
 			hint := reason.New(reason.PlanWriterHint, next.Name)
 			warnings = append(warnings, sharingWarning(api.WarnSecondWriter, overlap.Data, why, hint)...)

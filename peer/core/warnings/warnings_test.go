@@ -100,13 +100,11 @@ var writeCases = map[string]writeCase{
 		request: `put db {"volumes":[{"type":"volume","source":"dtaa","target":"/data"}]}`,
 		want:    api.WarnDataLeft, detail: "db.0 no longer uses volume data, which stays on node n1",
 	},
-	"replica of a database": {
+	"replica of a database, which waits": {
 		setup: []string{"put pg {" + postgres + "}"}, request: `put pg {"replicas":2}`,
-		want: api.WarnSecondWriter, detail: "several database servers on the same files",
 	},
-	"database under a second name": {
+	"database under a second name, which waits": {
 		setup: []string{"put pg {" + inShop + "," + postgres + "}"}, request: "put pg2 {" + inShop + "," + postgres + "}",
-		want: api.WarnSecondWriter, detail: "jobs pg2 and pg would run two database servers",
 	},
 	"replicas that share uploads": {
 		setup: []string{"put app {" + onUploads + "}"}, request: `put app {"replicas":3}`,

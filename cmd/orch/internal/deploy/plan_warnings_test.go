@@ -27,12 +27,6 @@ func TestDeployWarnsOfSELinuxOnANode(t *testing.T) {
 	}
 }
 
-func TestDeployWarnsOfTheSameProjectUnderAnotherName(t *testing.T) {
-	f := groupCluster(t, mountsData)
-	runDeploy(t, f).Want(t, exit.Done)
-	runDeploy(t, f, "-p", "other").Want(t, exit.Done, "/data at the same time as shop-web (project shop)")
-}
-
 func TestDeployTellsOfDataThatCanBeLeftBehind(t *testing.T) {
 	for keys, want := range map[string]bool{
 		``:                                true,

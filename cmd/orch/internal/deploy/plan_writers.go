@@ -17,9 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/check"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy/placement"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
 	"github.com/exitae337/orchestergo/peer/core/sharing"
-	"github.com/exitae337/orchestergo/peer/core/warnings"
 )
 
 // nodeQueryTimeout is how long all nodes together may take to list their docker compose containers, or to inspect a path.
@@ -46,23 +44,7 @@ func (dc *dataChecker) checkWriters(ctx context.Context, c console.Client) error
 			return err
 		}
 	}
-	dc.warnOfTwins(starting)
 	return dc.checkComposeWriters(ctx, c, starting)
-}
-
-// warnOfTwins warns of each pair of services that would run the same database server on the same files, if one of them starts.
-func (dc *dataChecker) warnOfTwins(starting []compose.Service) {
-	isStarting := func(s compose.Service) bool {
-		return slices.ContainsFunc(starting, func(other compose.Service) bool { return other.Name == s.Name })
-	}
-
-	for i, s := range dc.plan.Services {
-		for _, other := range dc.plan.Services[:i] {
-			if (isStarting(s) || isStarting(other)) && !onOtherNode(s.Job, other.Job) {
-				preview.Warn(dc.report, warnings.OfTwins(s.Job, other.Job))
-			}
-		}
-	}
 }
 
 // checkOrphanWriters fails if the service shares writable data with an orphan (a job that is no longer in the Compose
@@ -127,7 +109,7 @@ func (dc *dataChecker) isActiveInOtherProject(job api.Job) bool {
 }
 
 // checkDuplicate detects a service that is deployed twice: a job of another project runs the same program on the same data.
-// That is normally a warning. It is an error if --node-directory is in use and the other job mounts host paths.
+// The node decides whether that waits. It is an error if --node-directory is in use and the other job mounts host paths.
 func (dc *dataChecker) checkDuplicate(s compose.Service, other api.Job) error {
 	overlap := sharing.Classify(s.Job, other)
 	if overlap.Data == "" || onOtherNode(s.Job, other) {
@@ -149,8 +131,6 @@ func (dc *dataChecker) checkDuplicate(s compose.Service, other api.Job) error {
 			WithHint("to update that project, use -p %s; to use a separate directory, set --node-directory. To rename the project, "+
 				"first run: orch stop -p %[1]s", other.Project())
 	}
-
-	dc.report.Warnf("%s (project %s). If it looks like a second instance of that job, it will wait", text, other.Project())
 	return nil
 }
 

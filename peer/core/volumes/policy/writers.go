@@ -63,7 +63,6 @@ type WriterSearch struct {
 	Writers []runtime.ForeignWriter
 	Err     error    // why the writers are unknown
 	Sharers []Sharer // the writers that orch did start
-	Twins   []Twin   // those among them that run the same database in the task's project
 }
 
 // WhyWait returns why a cold start (see [IsColdStart]) has to wait, or nil.
@@ -86,8 +85,8 @@ func (s WriterSearch) Warning(spec *api.Job) *reason.Reason {
 	if duplicate := s.describeDuplicate(spec); duplicate != nil && isService(spec) {
 		return reason.New(reason.SecondWriter, duplicate)
 	}
-	if len(s.Twins) > 0 {
-		return reason.New(reason.SecondServer, s.Twins[0].Task, s.Twins[0].Data)
+	if twin := slices.IndexFunc(s.Sharers, Sharer.IsTwin); twin >= 0 {
+		return s.Sharers[twin].Describe()
 	}
 
 	for _, writer := range s.Writers {
