@@ -69,13 +69,11 @@ var parityCases = map[string]parityCase{
 			"rm a b",
 		},
 		command: "run -d --name db -v va:/a -v vb:/b db:1",
-		`{"type":"volume","source":"va","target":"/a"},{"type":"volume","source":"vb","target":"/b"}]}`,
 		finding: "cannot start, because volume va is on node n0 and volume vb is on node n1",
 	},
 	"volume of another project": {
 		setup:   []string{"run --project shop_db --name old -v shop_db_data:/data app:1", "rm old"},
 		command: "deploy <<< {services: {db: {image: 'db:1', volumes: ['db_data:/data']}}, volumes: {db_data: {}}}",
-		`"volumes":[{"type":"volume","source":"shop_db_data","target":"/data"}]}`,
 		finding: "db uses the volume shop_db_data of project shop_db",
 	},
 	"drain of a directory": {
@@ -293,7 +291,6 @@ func (r *parityRig) send(method, path string, body []byte) reply {
 	request, err := http.NewRequestWithContext(r.T.Context(), method, "http://127.0.0.1:7070"+path, bytes.NewReader(body))
 	testkit.Must(r.T, err)
 	request.Header.Set("Content-Type", "application/json")
-	request.Header.Set("Orch-Format", "7")
 
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return r.dial(ctx) }
 	response, err := (&http.Transport{DisableKeepAlives: true, DialContext: dial}).RoundTrip(request)
