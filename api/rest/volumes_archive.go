@@ -17,7 +17,7 @@ var (
 	replaceParam = parameter{name: "replace", schema: schema{Type: "boolean"},
 		about: "if the volume exists, replace its data and restart its tasks; the former data is kept as a deleted volume"}
 
-	archiveErrors = slices.Concat(volumeErrors, []api.Code{api.NodeUnreachable, api.NoSpace, api.NotSupported, api.TooMany, api.VolumeInUse})
+	archiveErrors = append(slices.Clone(volumeErrors), api.NodeUnreachable, api.NoSpace, api.NotSupported, api.TooMany, api.VolumeInUse)
 )
 
 // Routes for volumes as tar archives. Neither has a time limit.

@@ -77,7 +77,8 @@ func (m *Manager) nodeWithLiveData(entries []api.VolumeCopy) (api.NodeID, error)
 	primary := w.PrimaryOf(first.Name)
 	switch {
 	case primary == nil || primary.Lost || primary.AwaitsRestore():
-		return "", api.Errorf(api.VolumeNotFound, "no node has the live data of volume %s", first.Name).WithHint(exportSnapshotHint, first.Name)
+		return "", api.Errorf(api.VolumeNotFound, "no node has the live data of volume %s", first.Name).
+			WithHint(exportSnapshotHint, first.Name)
 	case !w.IsReachable(primary):
 		return "", api.Errorf(api.NodeUnreachable, "volume %s is on node %s, which is down", first.Name, w.NameOf(w.NodeOfVolume(primary))).
 			WithHint(exportSnapshotHint, first.Name)

@@ -18,7 +18,8 @@ import (
 
 // exporterOf returns an exporter on a disk of 1 TiB with so many bytes free.
 func exporterOf(n *node, markers string, free int64) *replicate.Exporter {
-	return replicate.NewExporter(n.Replicator, markers, func(string) (disk.Room, error) { return disk.Room{Size: 1 << 40, Free: free}, nil })
+	roomAt := func(string) (disk.Room, error) { return disk.Room{Size: 1 << 40, Free: free}, nil }
+	return replicate.NewExporter(n.Replicator, markers, roomAt)
 }
 
 // A download collects an archive, and calls begin before the first byte.

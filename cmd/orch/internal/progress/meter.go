@@ -42,7 +42,9 @@ func (m *Meter) Stop() {
 func (m *Meter) draw(screen *Screen, label string) {
 	defer screen.Show("meter", nil)
 	for start := time.Now(); ; {
-		screen.Show("meter", []string{fmt.Sprintf("%s: %s in %s", label, api.Bytes(m.bytes.Load()), time.Since(start).Truncate(time.Second))})
+		elapsed := time.Since(start).Truncate(time.Second)
+		screen.Show("meter", []string{fmt.Sprintf("%s: %s in %s", label, api.Bytes(m.bytes.Load()), elapsed)})
+
 		select {
 		case <-m.stop:
 			return

@@ -37,7 +37,7 @@ a snapshot. The temporary copy needs as much free disk space as the volume uses,
 			return err
 		}
 		if env.IsTerminal(env.Stdout) {
-			return exit.Usagef("refusing to write an archive to a terminal. Redirect the output: orch volume export %s > %[1]s.tar", names[0])
+			return exit.Usagef("refusing to write an archive to a terminal. Redirect it: orch volume export %s > %[1]s.tar", names[0])
 		}
 
 		return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {

@@ -193,7 +193,7 @@ func TestReadArchiveAcceptsLooseArchives(t *testing.T) {
 }
 
 func TestReadArchiveRefusesIncompleteInput(t *testing.T) {
-	whole := archiveOf(t, tar.Header{Name: "a", Linkname: "content"}, tar.Header{Name: strings.Repeat("b", 200), Linkname: "content"})
+	whole := archiveOf(t, tar.Header{Name: "a", Linkname: "first"}, tar.Header{Name: strings.Repeat("b", 200), Linkname: "second"})
 	var packed bytes.Buffer
 	zip := gzip.NewWriter(&packed)
 	_, err := zip.Write(whole)
@@ -217,6 +217,7 @@ func TestReadArchiveStaysInside(t *testing.T) {
 	kept := filepath.Join(outside, "kept")
 	testkit.Must(t, os.WriteFile(kept, []byte("kept"), 0o644))
 	link := func(to string) tar.Header { return tar.Header{Name: "link", Typeflag: tar.TypeSymlink, Linkname: to} }
+	hardLink := func(to string) tar.Header { return tar.Header{Name: "a", Typeflag: tar.TypeLink, Linkname: to} }
 
 	for name, tt := range map[string]struct {
 		entries []tar.Header
@@ -227,8 +228,8 @@ func TestReadArchiveStaysInside(t *testing.T) {
 		"through a full path":     {[]tar.Header{link(outside), {Name: "link/kept"}}, dirsync.ErrBadArchive},
 		"directory on a link":     {[]tar.Header{link(outside), {Name: "link", Typeflag: tar.TypeDir}}, dirsync.ErrBadArchive},
 		"directory on a pipe":     {[]tar.Header{{Name: "pipe", Typeflag: tar.TypeFifo}, {Name: "pipe/file"}}, dirsync.ErrBadArchive},
-		"hard link":               {[]tar.Header{{Name: "a", Typeflag: tar.TypeLink, Linkname: "../kept"}}, dirsync.ErrBadArchive},
-		"hard link through link":  {[]tar.Header{link(outside), {Name: "a", Typeflag: tar.TypeLink, Linkname: "link/kept"}}, dirsync.ErrBadArchive},
+		"hard link":               {[]tar.Header{hardLink("../kept")}, dirsync.ErrBadArchive},
+		"hard link through link":  {[]tar.Header{link(outside), hardLink("link/kept")}, dirsync.ErrBadArchive},
 		"file in place of a link": {[]tar.Header{link(kept), {Name: "link", Linkname: "new"}}, nil},
 	} {
 		dir := filepath.Join(outside, name)
