@@ -194,7 +194,7 @@ func (y *year) checkHistories(d *data, v view) {
 	}
 }
 
-// checkMoments restores the first, the middle and the last moment of each copy.
+// checkMoments restores the first, the middle and the last moment of each copy, and of each former copy.
 func (y *year) checkMoments() {
 	for _, d := range where(y.allData(), func(d *data) bool { return d.judged() && !d.harmed && len(d.held) > 0 }) {
 		all, err := y.service().Volume(y.t.Context(), d.volume)
@@ -210,13 +210,22 @@ func (y *year) checkMoments() {
 	}
 }
 
+// needsNoDuplicate reports whether a copy that has just become the primary need not have kept a moment: another node has it, or it
+// was taken during the move.
+func (y *year) needsNoDuplicate(d *data, at time.Time) bool {
+	all, err := y.service().Volume(y.t.Context(), d.volume)
+	y.must(err)
+	isElsewhere := slices.ContainsFunc(all, func(e api.VolumeCopy) bool { return e.Copy && slices.ContainsFunc(e.Past, at.Equal) })
+	return isElsewhere || time.Since(at) < news+2*copyEvery
+}
+
 // checkRestore checks a moment of the copy on m, and returns its log.
 func (y *year) checkRestore(d *data, m *machine, at time.Time) string {
 	y.restores++
 	name := fmt.Sprint(restored, y.restores)
 	_, err := m.Agent.CreateVolume(y.t.Context(), api.VolumeCreation{Name: name, Node: m.Name, From: d.volume, At: &at})
 	y.pass(0)
-	if err != nil && y.within(news, func() bool { return y.homeOf(d.volume) == m }) { // a move has ended that history meanwhile
+	if err != nil && y.within(news, func() bool { return y.homeOf(d.volume) == m }) && y.needsNoDuplicate(d, at) {
 		return ""
 	}
 	has := y.filesOn(m, name)

@@ -84,7 +84,7 @@ var draws = []struct {
 	{ofNodes, 5, func(d dice) string { return "orch node " + d.of("resume ", "resume ", "cordon ") + d.of(d.up...) }},
 	{ofNodes, 1, func(d dice) string { return d.spared() + ": orch leave" }},
 	{ofNodes, 1, func(d dice) string { return "orch node rm " + d.of(d.down...) + " --yes" }},
-	{ofOutages, 12, func(d dice) string { return d.of("crash ", "kill ", "isolate ", "isolate ") + d.spared() }},
+	{ofOutages, 12, func(d dice) string { return d.of("crash ", "shutdown ", "kill ", "isolate ", "isolate ") + d.spared() }},
 	{ofOutages, 24, func(d dice) string { return d.of("", "wait 90s\n", "wait 90s\n") + "boot " + d.away() }},
 	{ofOutages, 8, dice.failover},
 	{ofOutages, 4, dice.lostPrimary},

@@ -57,6 +57,8 @@
 // table records which engines have copies, but records their age only while the primary is unreachable. See replicate.go,
 // replicate_flow.go and replicate_placement.go.
 //
+// Before its host shuts down, the primary stops the tasks and sends a last update: see shutdown.go.
+//
 // A copy has a history of snapshots that no other machine has. It is therefore deleted only if a user removes it, or lowers the number of
 // copies in the job that requested it. The copy is kept if that job is removed and another job requests fewer copies. It is also kept if
 // its node returns after the copy was replaced.

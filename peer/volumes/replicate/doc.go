@@ -24,6 +24,7 @@
 //   - names.go: sending and receiving the entries of a snapshot
 //   - admit.go, compare.go: whether a replica may follow a primary, and which diverged files it sets aside first
 //   - promote.go, demote.go: from a replica to a volume that tasks use, and back
+//   - history.go: keeping the snapshots of a replica that is promoted
 //   - revert.go: undoing a promotion after which the node has not become the primary
 //   - delete.go: deleting a volume with its replica
 //   - deleted.go: keeping deleted data in the trash, and restoring it
