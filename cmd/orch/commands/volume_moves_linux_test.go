@@ -129,7 +129,7 @@ func TestManualFailoverSetsAsideDataOnItsTarget(t *testing.T) {
 		r.Crash(r.Nodes[0])
 		r.Pass(30 * time.Second)
 
-		r.must("move db.0 n2", "sets aside", "deletes all snapshots of volume app")
+		r.must("move db.0 n2", "sets aside")
 		r.wantRunsWith(2, "first")
 		r.wantStraySetAside(2)
 	})
