@@ -241,27 +241,3 @@ func headerSpec(header string) string {
 	}
 	return name + ":" + strings.TrimSpace(value)
 }
-
-// inFormatFour returns d with only the fields of [FormatFour].
-func (d Domain) inFormatFour() Domain {
-	return Domain{Name: d.Name, Path: d.Path, Port: d.Port, Cert: d.Cert, HTTP: d.HTTP, H2C: d.H2C, Redirect: d.Redirect}
-}
-
-// hasLaterDomains reports whether the domains of j use options that are newer than [FormatFour].
-func (j Job) hasLaterDomains() bool {
-	return slices.ContainsFunc(j.Domains, func(d Domain) bool { return d != d.inFormatFour() })
-}
-
-// keepDomainOptions copies the domain options that are newer than [FormatFour] from old to j, which was sent by a FormatFour client.
-func keepDomainOptions(j *Job, old Job) {
-	j.Domains = appendSpecs(nil, j.Domains, Domain.spec)
-	for i, sent := range j.Domains {
-		d, ok := MatchDomain(old.Domains, sent.Name, sent.Path)
-		if ok && d.Name == sent.Name && d.Path == sent.Path && d.Redirect == sent.Redirect {
-			d.Port, d.H2C = sent.Port, sent.H2C
-			d.Cert, d.HTTP = sent.Cert, sent.HTTP
-			j.Domains[i] = d
-		}
-	}
-	j.Domains = KeepGuards(j.Domains, old.Domains)
-}

@@ -68,9 +68,6 @@ func TestDomainsOfAJob(t *testing.T) {
 	if j.Validate() != nil || j.TemplateHash(0) != plain.TemplateHash(0) {
 		t.Errorf("got %v or another template, want a valid job with the same tasks", j.Validate())
 	}
-	if kept := (api.WriteOptions{Format: api.FormatThree}).Replacing(j, plain); len(kept.Domains) != 2 {
-		t.Errorf("an earlier client has left the domains %v, want both", kept.Domains)
-	}
 	batch, publishing := with("a.example.org"), with("a.example.org")
 	batch.Type, publishing.Ports = api.BatchJob, []api.Port{{Published: 80, Target: 80}}
 	for want, bad := range map[string]api.Job{

@@ -22,8 +22,8 @@ func TestNodesReadTheNewestFormat(t *testing.T) {
 	}
 }
 
-// A client cannot clear the fields of a format that it does not announce.
-func TestClientSendsTheNewestFormat(t *testing.T) {
+// At a node of 0.9.0, a client cannot clear the fields of a format that it does not announce.
+func TestClientSendsTheFormatOfThePreviousRelease(t *testing.T) {
 	formats := make(chan string, 1)
 	dial := func(context.Context) (net.Conn, error) {
 		near, far := net.Pipe()
@@ -46,7 +46,7 @@ func TestClientSendsTheNewestFormat(t *testing.T) {
 
 	_, err = client.Submit(t.Context(), api.Job{Name: "web", Image: "nginx"}, api.WriteOptions{})
 	testkit.Must(t, err)
-	if got, want := <-formats, strconv.Itoa(api.NewestFormat()); got != want {
+	if got, want := <-formats, strconv.Itoa(api.FormatSix); got != want {
 		t.Errorf("got Orch-Format %q, want %q", got, want)
 	}
 }

@@ -140,13 +140,6 @@ func (j Job) validateDigest(bad *fieldErrors) {
 	}
 }
 
-// keepDigest copies the digest from old to j, if j has no digest and uses the same image.
-func keepDigest(j *Job, old Job) {
-	if j.Digest == "" && j.Image == old.Image {
-		j.Digest = old.Digest
-	}
-}
-
 // Login holds the credentials for a registry. It is stored as JSON in a secret.
 type Login struct {
 	Username string `json:"username"`

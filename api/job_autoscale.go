@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -134,12 +133,5 @@ func (j Job) validateAutoscale(bad *fieldErrors) {
 	checkRange(bad, "autoscale/cpu", a.CPU, 1, 1_000_000*Core)
 	if j.Limits.CPUs > 0 && a.CPU >= j.Limits.CPUs {
 		bad.add("autoscale/cpu", "%s must be below the CPU limit of %s, or no task could ever exceed the target", a.CPU, j.Limits.CPUs)
-	}
-}
-
-// keepAutoscale copies the autoscaling settings from old to j, if j is a service without any.
-func keepAutoscale(j *Job, old Job) {
-	if j.Type == ServiceJob {
-		j.Autoscale = cmp.Or(j.Autoscale, old.Autoscale)
 	}
 }

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -134,34 +133,5 @@ func (j Job) validateMaxAttempts(bad *fieldErrors) {
 		bad.add("max_attempts", "only a batch job can have a limit on attempts")
 	case j.Once() && j.MaxAttempts > 1:
 		bad.add("max_attempts", "the restart policy \"no\" allows only one attempt: use \"on-failure\"")
-	}
-}
-
-// keepMaxAttempts copies the limit on attempts from old to j, if j is a batch job without one whose
-// tasks are retried.
-func keepMaxAttempts(j *Job, old Job) {
-	if j.Type == BatchJob && !j.Once() {
-		j.MaxAttempts = cmp.Or(j.MaxAttempts, old.MaxAttempts)
-	}
-}
-
-// keepMaxRestarts copies the limit on restarts from old to j, if j has none and has the same restart policy.
-func keepMaxRestarts(j *Job, old Job) {
-	if j.Restart == old.Restart {
-		j.MaxRestarts = cmp.Or(j.MaxRestarts, old.MaxRestarts)
-	}
-}
-
-// keepTimeLimit copies the time limit from old to j, if j is a batch job without one.
-func keepTimeLimit(j *Job, old Job) {
-	if j.Type == BatchJob {
-		j.TimeLimit = cmp.Or(j.TimeLimit, old.TimeLimit)
-	}
-}
-
-// keepSchedule copies the schedule and time zone from old to j, if j has no schedule and is of the same type.
-func keepSchedule(j *Job, old Job) {
-	if old.Schedule != "" && j.Schedule == "" && j.Type == old.Type {
-		j.Schedule, j.TimeZone = old.Schedule, old.TimeZone
 	}
 }

@@ -54,14 +54,6 @@ func (j Job) MayFail(tasks int) int {
 	return int(j.Update.MaxFailureRatio * float64(tasks))
 }
 
-// or returns u with its empty fields filled in from o.
-func (u UpdateConfig) or(o UpdateConfig) UpdateConfig {
-	return UpdateConfig{
-		cmp.Or(u.Monitor, o.Monitor), cmp.Or(u.Order, o.Order), cmp.Or(u.FailureAction, o.FailureAction),
-		cmp.Or(u.MaxFailureRatio, o.MaxFailureRatio), u.Paused || o.Paused, cmp.Or(u.Canary, o.Canary),
-	}
-}
-
 func (j Job) validateUpdate(bad *fieldErrors) {
 	u := j.Update
 	checkRange(bad, "update/monitor", j.Monitor(), 0, day)

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -181,12 +180,5 @@ func (j Job) validateApart(bad *fieldErrors) {
 		bad.add("apart", "cannot be set for a job that has only domains, and no image")
 	case j.NetworkOf() != "":
 		bad.add("apart", "a sidecar runs on the nodes of job %s: set the group on that job", j.NetworkOf())
-	}
-}
-
-// keepApart copies the group from old to j, if j has none and can have one.
-func keepApart(j *Job, old Job) {
-	if j.Type != GlobalJob && j.NetworkOf() == "" {
-		j.Apart = cmp.Or(j.Apart, old.Apart)
 	}
 }

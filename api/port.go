@@ -228,31 +228,6 @@ func (j Job) validateHostIP(bad *fieldErrors, at, ip string) {
 	}
 }
 
-// keepHostIPs gives each port of j that has no address the address of the same port in old.
-func keepHostIPs(j *Job, old Job) {
-	j.Ports = slices.Clone(j.Ports)
-	for i := range j.Ports {
-		p := &j.Ports[i]
-		at := slices.IndexFunc(old.Ports, func(o Port) bool {
-			return o.Target == p.Target && o.Published == p.Published && o.Protocol == p.Protocol
-		})
-		if p.HostIP == "" && at >= 0 {
-			p.HostIP = old.Ports[at].HostIP
-		}
-	}
-}
-
-// keepProxyProtocol sets ProxyProtocol in each port of j that has it in old.
-func keepProxyProtocol(j *Job, old Job) {
-	j.Ports = slices.Clone(j.Ports)
-	for i, with := range j.Ports {
-		with.ProxyProtocol = true
-		if slices.Contains(old.Ports, with) {
-			j.Ports[i] = with
-		}
-	}
-}
-
 // LabelExpose is the label that exposes UDP ports to other services in addition to Job.Ports, such as "53/udp,5000-5010/udp". TCP ports do
 // not need to be declared.
 const LabelExpose = "orch.expose"

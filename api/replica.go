@@ -28,13 +28,16 @@ func normalizeCopies(j *Job) {
 	j.FailoverAfter = cmp.Or(j.FailoverAfter, defaultFailoverAfter)
 }
 
-// keepCopies gives j the Copies, CopyEvery and MaxPause of old, if j.Copies is 0 and the volumes of j can be replicated.
-func keepCopies(j *Job, old Job) {
-	if old.Copies != 0 && j.Copies == 0 && j.whyNotReplicable() == "" {
+// Replacing returns the specification to store when j replaces old. That is the specification of j, except that it keeps the copies of
+// old unless it has a number of its own, or can no longer have copies. An omitted field must not delete data.
+func (o WriteOptions) Replacing(old, j Job) Job {
+	hasNumber := j.Copies != 0 || o.ExplicitCopies
+	if !hasNumber && j.Spec().whyNotReplicable() == "" {
 		j.Copies = old.Copies
-		j.CopyEvery = old.CopyEvery
-		j.MaxPause = old.MaxPause
+		j.CopyEvery = cmp.Or(j.CopyEvery, old.CopyEvery)
+		j.MaxPause = cmp.Or(j.MaxPause, old.MaxPause)
 	}
+	return j.Spec()
 }
 
 // whyNotReplicable returns a user-facing reason why the named volumes of j cannot be replicated, or "" if they can.

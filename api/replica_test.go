@@ -58,16 +58,32 @@ func TestJobsThatCannotHaveCopies(t *testing.T) {
 	}
 }
 
-// A client of the second release that changes a job keeps its copies, unless the volumes are gone.
-func TestAnOlderClientKeepsCopies(t *testing.T) {
-	old, o := database().Spec(), api.WriteOptions{Format: api.FormatTwo}
-	next := old
-	next.Copies, next.Image = 0, "nginx:1.28"
-	if got := o.Replacing(old, next.Spec()); got.Copies != 2 || got.CopyEvery != old.CopyEvery {
-		t.Errorf("the job has %d copies each %s, want 2 each %s", got.Copies, got.CopyEvery, old.CopyEvery)
+func TestOnlyANumberLowersTheCopies(t *testing.T) {
+	const minute, hour = api.Duration(time.Minute), api.Duration(time.Hour)
+	old := database()
+	old.CopyEvery, old.FailoverAfter = hour, hour
+
+	type replication struct {
+		copies               int
+		every, failoverAfter api.Duration
 	}
-	next.Volumes = nil
-	if got := o.Replacing(old, next.Spec()); got.Copies != 0 {
-		t.Errorf("the job without volumes has %d copies, want none", got.Copies)
+	for name, tt := range map[string]struct {
+		edit     func(*api.Job)
+		explicit bool
+		want     replication
+	}{
+		"omitted":          {func(*api.Job) {}, false, replication{2, hour, 2 * minute}},
+		"only an interval": {func(j *api.Job) { j.CopyEvery = 5 * minute }, false, replication{2, 5 * minute, 2 * minute}},
+		"a lower number":   {func(j *api.Job) { j.Copies = 1 }, false, replication{1, minute, 2 * minute}},
+		"an explicit 0":    {func(*api.Job) {}, true, replication{}},
+		"no volume":        {func(j *api.Job) { j.Volumes = nil }, false, replication{}},
+	} {
+		sent := database()
+		sent.Copies = 0
+		tt.edit(&sent)
+		stored := api.WriteOptions{ExplicitCopies: tt.explicit}.Replacing(old.Spec(), sent)
+		if got := (replication{stored.Copies, stored.CopyEvery, stored.FailoverAfter}); got != tt.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, tt.want)
+		}
 	}
 }

@@ -286,31 +286,6 @@ func (v Volume) validatePlain(bad *fieldErrors, at string) {
 	}
 }
 
-// keepVolumeDrivers gives each volume of j the Driver, Options and External of the same mount in old, where it has none.
-func keepVolumeDrivers(j *Job, old Job) {
-	j.Volumes = slices.Clone(j.Volumes)
-	for i := range j.Volumes {
-		v := &j.Volumes[i]
-		at := slices.IndexFunc(old.Volumes, func(o Volume) bool { return o.Type == v.Type && o.Source == v.Source && o.Target == v.Target })
-		if v.Driver == "" && len(v.Options) == 0 && at >= 0 {
-			v.Driver, v.Options = old.Volumes[at].Driver, old.Volumes[at].Options
-		}
-		v.External = v.External || at >= 0 && old.Volumes[at].External
-	}
-}
-
-// keepVolumeData gives each volume of j the field Data of the same volume in old.
-func keepVolumeData(j *Job, old Job) {
-	j.Volumes = slices.Clone(j.Volumes)
-	for i := range j.Volumes {
-		v := &j.Volumes[i]
-		at := slices.IndexFunc(old.Volumes, func(o Volume) bool { return o.Type == v.Type && o.Source == v.Source && o.Driver == v.Driver })
-		if at >= 0 {
-			v.Data = old.Volumes[at].Data
-		}
-	}
-}
-
 // creationOptions returns the options with which the volume v has to be created, and its driver under the key "driver".
 func (v Volume) creationOptions() map[string]string {
 	out := maps.Clone(v.Options)

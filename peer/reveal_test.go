@@ -162,7 +162,6 @@ func (cr crawler) put(job api.Job, query string) *httptest.ResponseRecorder {
 	testkit.Must(cr.t, err)
 	r := httptest.NewRequest(http.MethodPut, "/v1/jobs/"+job.Name+query, bytes.NewReader(body))
 	r.Header.Set("Content-Type", "application/json")
-	r.Header.Set("Orch-Format", fmt.Sprint(api.FormatSix))
 	if job.ETag != "" {
 		r.Header.Set("If-Match", `"`+job.ETag+`"`)
 	}

@@ -14,7 +14,7 @@
 /** @param {string} method @param {string} path @param {any} [body] @param {Record<string, string>} [headers] */
 const send = (method, path, body, headers = {}) => ask(path, {
   method, body: body === undefined ? undefined : JSON.stringify(body),
-  headers: { ...(body === undefined ? {} : { 'Content-Type': 'application/json' }), 'Orch-Format': '3', ...headers },
+  headers: { ...(body === undefined ? {} : { 'Content-Type': 'application/json' }), ...headers },
 });
 
 /** @param {string} path */
@@ -50,8 +50,7 @@ const changes = {
     const path = 'v1/jobs/' + of.job, job = await get(path);
     if (job.template_hash !== of.template || !job.update.canary) throw new Error(`${of.job} has changed. Check it again before you promote it.`);
     const promoted = { ...job, update: { ...job.update, canary: 0, paused: false } };
-    // The body has every field that the node has sent, so it can claim the format that knows canaries.
-    const headers = { 'If-Match': `"${job.etag}"`, 'Orch-Digest': 'keep', 'Orch-Format': '5' };
+    const headers = { 'If-Match': `"${job.etag}"`, 'Orch-Digest': 'keep' };
     return {
       title: 'Promote ' + of.job, button: 'Promote', about: 'The remaining tasks are updated to the version of the canary.',
       command: () => `orch promote ${of.job}`, act: () => send('PUT', path, promoted, headers),

@@ -123,7 +123,16 @@ func (p *Page) Review(r *http.Request, edited api.Job, namesCopies bool) (Review
 		return Review{}, err
 	}
 
-	body, err := json.Marshal(job)
+	// A job's JSON omits a 0, and a PUT would then keep the copies.
+	var sent any = job
+	if current.Copies > 0 && job.Copies == 0 {
+		sent = struct {
+			api.Job
+			Copies int `json:"copies"`
+		}{Job: job}
+	}
+
+	body, err := json.Marshal(sent)
 	review.Job = string(body)
 	review.KeepDigest = hasSameImage(job, current)
 	return review, err

@@ -16,7 +16,6 @@ import (
 	"github.com/exitae337/orchestergo/api/jobfile"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
 // editable is a shop whose job has hidden and pinned values, and may have had another version.
@@ -115,13 +114,6 @@ func TestUnchangedTextChangesNothing(t *testing.T) {
 				t.Errorf("%s%s: got %s, %v, want no changes", name, query, got.HTML, err)
 			}
 		}
-	}
-}
-
-// With an older format, an edit could not remove the newest fields.
-func TestScriptSendsTheNewestFormat(t *testing.T) {
-	if want := fmt.Sprintf("'Orch-Format': '%d'", record.Format); !strings.Contains(testkit.Read(t, "submit.js"), want) {
-		t.Errorf("submit.js lacks %s", want)
 	}
 }
 

@@ -119,7 +119,7 @@ const warningsIn = (answer) => JSON.parse(`[${answer.headers.get('Orch-Request-W
 /** Returns the job in the response to a write. @param {Response} answer */
 const jobIn = async (answer) => ({ warnings: [], ...await answer.json() });
 
-const jobHeaders = { 'Content-Type': 'application/json', 'Orch-Format': '7' };
+const jobHeaders = { 'Content-Type': 'application/json' };
 
 /** Submits a job, and returns the node's version of it. If the name is taken, it is the error's cause. @param {string} body */
 async function postJob(body, query = '', more = {}) {

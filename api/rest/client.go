@@ -76,10 +76,11 @@ type Client struct {
 	readsLocally atomic.Bool
 	writes       consistency.Report // see Durability
 
-	mu   sync.Mutex // guards the following fields
-	at   int        // index of the endpoint that responded most recently
-	view api.View
-	seen bool // view is set
+	mu       sync.Mutex // guards the following fields
+	at       int        // index of the endpoint that responded most recently
+	view     api.View
+	seen     bool // view is set
+	protocol int  // of the node that sent view; see ProtocolOf
 	// plain is the plain HTTP warning in the most recent response, or "".
 	plain string
 }
@@ -288,6 +289,7 @@ func (c *Client) answered(n int, res *http.Response) (*http.Response, error) {
 	c.at, c.plain = n, res.Header.Get(headerPlain)
 	if ok {
 		c.view, c.seen = view, true
+		c.protocol, _ = ProtocolOf(res.Header)
 	}
 	c.mu.Unlock()
 	success := res.StatusCode >= 200 && res.StatusCode < 300 || res.StatusCode == http.StatusSwitchingProtocols
@@ -322,7 +324,7 @@ func (e *endpoint) newRequest(ctx context.Context, q request, token string) (*ht
 		req.Header.Set("Content-Type", mediaTar)
 	} else if body != nil {
 		req.Header.Set("Content-Type", mediaJSON)
-		req.Header.Set(headerFormat, strconv.Itoa(api.FormatSeven))
+		req.Header.Set(headerFormat, strconv.Itoa(api.FormatSix))
 	}
 	if q.accept != "" {
 		req.Header.Set("Accept", q.accept)

@@ -2,6 +2,8 @@ package rest
 
 import (
 	"bytes"
+	"context"
+	"encoding/json"
 	"errors"
 	"mime"
 	"net/http"
@@ -32,15 +34,73 @@ var (
 	commentInBlock = regexp.MustCompile(`^\s*([^{\s].*\s)?#`)
 )
 
-// readJob reads and validates a job in JSON or YAML, and returns the warnings about its text. A name in the path sets the job's name, and
-// any name in the body must match.
-func (s *Server) readJob(w http.ResponseWriter, r *http.Request) (api.Job, []api.Warning, error) {
-	job, name := api.NewJob(), r.PathValue("name")
-	job.Name = name
+// A jobBody is a job as the client sends it. Unlike [api.Job], it can have an explicit 0 for the copies.
+type jobBody struct {
+	api.Job
+	Copies *int `json:"copies,omitempty"`
+}
 
-	file, err := decodeJobBody(w, r, &job)
+// newJobBody returns the body of a request that stores the job.
+func newJobBody(job api.Job, o api.WriteOptions) jobBody {
+	body := jobBody{Job: job.Spec()}
+	if job.Copies != 0 || o.ExplicitCopies {
+		body.Copies = &job.Copies
+	}
+	return body
+}
+
+// replacement returns the body of a request that replaces a job. A node of 0.9.0 deletes the copies if the body omits them, so it is sent
+// their stored number.
+func (c *Client) replacement(ctx context.Context, job api.Job, o api.WriteOptions) (jobBody, error) {
+	mayLoseCopies := job.Copies == 0 && !o.ExplicitCopies && len(job.BindingVolumes(0)) > 0
+	if !mayLoseCopies || c.hasCurrentNode() {
+		return newJobBody(job, o), nil
+	}
+
+	stored, err := c.Job(ctx, job.Name)
+	if err != nil && api.CodeOf(err) != api.JobNotFound {
+		return jobBody{}, err
+	}
+	if !c.hasCurrentNode() {
+		job = o.Replacing(stored, job)
+	}
+	return newJobBody(job, o), nil
+}
+
+// hasCurrentNode reports whether the latest response came from a node that is newer than 0.9.0.
+func (c *Client) hasCurrentNode() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.protocol > 0
+}
+
+// namesCopies reports whether a job in JSON has a number of copies, which may be 0.
+func namesCopies(job []byte) bool {
+	var given struct{ Copies *int }
+	_ = json.Unmarshal(job, &given) // the strict decoder reports any fault
+	return given.Copies != nil
+}
+
+// readJob reads and validates a job in JSON or YAML, and returns the warnings about its text. A name in the path sets the job's name, and
+// any name in the body must match. It also sets o.ExplicitCopies.
+func (s *Server) readJob(w http.ResponseWriter, r *http.Request, o *api.WriteOptions) (api.Job, []api.Warning, error) {
+	body, err := readBody(w, r)
+	if err != nil {
+		return api.Job{}, nil, err
+	}
+
+	sent, name := api.NewJob(), r.PathValue("name")
+	sent.Name = name
+	file, err := decodeJobBody(w, r, body, &sent)
 	err = s.hintVersion(r, err)
-	job = job.Spec()
+	job := sent.Spec()
+
+	// Without a number, the timing applies to the copies that the stored job keeps.
+	o.ExplicitCopies = namesCopies(body) || namesCopies(file.JSON)
+	if !o.ExplicitCopies {
+		job.CopyEvery, job.MaxPause = sent.CopyEvery, sent.MaxPause
+	}
+
 	if err != nil {
 		return job, nil, file.WithLines(mergeFaults(err, job.Validate()))
 	}
@@ -55,12 +115,7 @@ func (s *Server) readJob(w http.ResponseWriter, r *http.Request) (api.Job, []api
 }
 
 // decodeJobBody decodes the body of r into job. The file is empty unless the Content-Type is that of YAML.
-func decodeJobBody(w http.ResponseWriter, r *http.Request, job *api.Job) (jobfile.File, error) {
-	body, err := readBody(w, r)
-	if err != nil {
-		return jobfile.File{}, err
-	}
-
+func decodeJobBody(w http.ResponseWriter, r *http.Request, body []byte, job *api.Job) (jobfile.File, error) {
 	media, params, _ := mime.ParseMediaType(r.Header.Get("Content-Type")) // checkMedia reports a malformed header
 	isUTF8 := params["charset"] == "" || strings.EqualFold(params["charset"], "utf-8")
 	if !slices.Contains(yamlTypes, media) || !isUTF8 {

@@ -71,7 +71,7 @@ var (
 		fails: []api.Code{api.VolumeDiffers, api.PortTaken, api.DomainTaken, api.GuardLost, api.SecretNotFound,
 			api.Stale, api.KeyReused, api.NewerRelease, api.NeedsIsolation,
 			api.OtherData, api.BarredData, api.StepBlocked, api.ProjectChanged, api.OtherOrigin, api.HiddenValue},
-		about: "create a job or replace its specification; If-Match and If-None-Match make it conditional",
+		about: "create a job or replace its specification, of which only an omitted copies is kept; If-Match and If-None-Match make it conditional",
 	})
 	removeJob = nameWriteRoute(api.Service.Remove, route{
 		id: "removeJob", method: "DELETE", path: pathJob,
@@ -156,7 +156,7 @@ func (s *Server) store(w http.ResponseWriter, r *http.Request, do func(api.Servi
 	if err != nil {
 		return err
 	}
-	job, ofBody, err := s.readJob(w, r)
+	job, ofBody, err := s.readJob(w, r, &o)
 	if err != nil {
 		return err
 	}
@@ -211,12 +211,16 @@ func (s *Server) tasksOfJob(_ http.ResponseWriter, r *http.Request) ([]api.Task,
 
 // Submit implements api.Service.
 func (c *Client) Submit(ctx context.Context, job api.Job, o api.WriteOptions) (api.Written, error) {
-	return c.write(ctx, createJob, request{body: job.Spec(), opts: o})
+	return c.write(ctx, createJob, request{body: newJobBody(job, o), opts: o})
 }
 
 // Put implements api.Service.
 func (c *Client) Put(ctx context.Context, job api.Job, o api.WriteOptions) (api.Written, error) {
-	return c.write(ctx, putJob, request{name: job.Name, body: job.Spec(), opts: o})
+	body, err := c.replacement(ctx, job, o)
+	if err != nil {
+		return api.Written{}, err
+	}
+	return c.write(ctx, putJob, request{name: job.Name, body: body, opts: o})
 }
 
 // Jobs implements api.Service.
@@ -231,11 +235,16 @@ func (c *Client) Job(ctx context.Context, name string) (api.Job, error) {
 
 // Plan implements api.Service.
 func (c *Client) Plan(ctx context.Context, job api.Job, create bool, o api.WriteOptions) (api.Job, error) {
-	rt := putJob
+	query := parameters("dry_run", "true")
 	if create {
-		rt = createJob
+		return c.dryRun(ctx, createJob, request{query: query, body: newJobBody(job, o), opts: o})
 	}
-	return c.dryRun(ctx, rt, request{name: job.Name, query: parameters("dry_run", "true"), body: job.Spec(), opts: o})
+
+	body, err := c.replacement(ctx, job, o)
+	if err != nil {
+		return api.Job{}, err
+	}
+	return c.dryRun(ctx, putJob, request{name: job.Name, query: query, body: body, opts: o})
 }
 
 // History implements api.Service.

@@ -49,9 +49,7 @@ func (s *Server) convertPasted(w http.ResponseWriter, r *http.Request, who api.T
 
 	var review dashboard.Review
 	if isEdit && err == nil {
-		var given struct{ Copies *int }
-		_ = json.Unmarshal(file.JSON, &given) // DecodeJob has accepted it
-		review, err = s.page.Review(r, job, given.Copies != nil)
+		review, err = s.page.Review(r, job, namesCopies(file.JSON))
 	}
 
 	err = file.Locate(err)

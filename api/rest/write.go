@@ -17,7 +17,7 @@ import (
 // headerKey identifies a write so that it can be retried safely.
 const headerKey = "Idempotency-Key"
 
-// headerFormat carries the newest job format that the client supports. The default is api.FormatOne.
+// headerFormat tells a node of 0.9.0 to reset the fields that a PUT omits. Later nodes always do that, and ignore the header.
 const headerFormat = "Orch-Format"
 
 // headerDigest is set to "keep" to preserve an empty digest in the body.
@@ -35,11 +35,6 @@ func writeOptions(r *http.Request) (api.WriteOptions, error) {
 		IfMatch:     strings.Join(r.Header.Values("If-Match"), ","),
 		IfNoneMatch: strings.Join(r.Header.Values("If-None-Match"), ","),
 		Key:         r.Header.Get(headerKey),
-	}
-	format, err := strconv.Atoi(r.Header.Get(headerFormat))
-	o.Format = max(format, api.FormatOne)
-	if err != nil {
-		o.Format = api.FormatOne
 	}
 	o.KeepDigest = r.Header.Get(headerDigest) == "keep"
 	o.Accept = api.Risks(r.URL.Query().Get(acceptParam.name))

@@ -32,10 +32,6 @@ func (e *Editor) resolveVersions(ch Change, spec, old *api.Job) error {
 	if ch.Options.KeepDigest {
 		return nil
 	}
-	clientKnowsDigests := ch.Options.Knows(api.FormatTwo)
-	if !clientKnowsDigests && hasSameImage(spec, old) {
-		return nil
-	}
 
 	// A client that reads the job and changes only the image's name sends back the digest of the old image.
 	imageChanged := old != nil && !hasSameImage(spec, old)

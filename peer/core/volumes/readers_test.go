@@ -60,7 +60,7 @@ func TestReaderGivesUpOnlyItsOwnReplicas(t *testing.T) {
 		}
 
 		reader.Copies = 0
-		r, err = nodetest.NextRecord(c.Core, change.Replace(reader.Spec(), api.WriteOptions{}), c.Now)
+		r, err = nodetest.NextRecord(c.Core, change.Replace(reader.Spec(), api.WriteOptions{ExplicitCopies: true}), c.Now)
 		testkit.Must(t, err)
 		c.Take(*r)
 		if got := policy.Replicas(c.World(c.Now)).WantedCopies("data"); got != want {

@@ -41,7 +41,6 @@ func TestWritesHeedThePlan(t *testing.T) {
 		{update + " --without-data", previewing{data: other}, exit.Done, "warning: old data", true},
 		{update + " --without-data --dry-run", previewing{data: other}, exit.Done, "dry run: old data", false},
 		{"update web -d -e A=b", previewing{data: other}, exit.Done, "", true},
-		{update, previewing{data: []api.PlanData{{Effect: api.CopiesEnded}}}, exit.Refused, "--copies 0", false},
 		{update, previewing{err: busy}, exit.Unreachable, "it is busy", false},
 		{"run --like web -- ls", previewing{err: busy}, exit.NoExec, "cannot locate the data of web", false},
 	} {

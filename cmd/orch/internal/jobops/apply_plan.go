@@ -109,6 +109,7 @@ func (p *applyPlan) readStored(ctx context.Context, c console.Client) error {
 	}
 	p.Old = old
 	p.options.IfMatch = old.ETag
+	p.options.ExplicitCopies = p.NamesCopies
 
 	failoverAfter := p.Job.FailoverAfter
 	if !p.NamesCopies && jobspec.KeepCopies(&p.Job, old) {
@@ -153,7 +154,8 @@ func (a *applier) dryRunOf(ctx context.Context, c console.Client, p *applyPlan) 
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 
-	options := api.WriteOptions{KeepDigest: p.options.KeepDigest} // the write reports a concurrent change
+	options := p.options
+	options.IfMatch = "" // the write reports a concurrent change
 	if a.Preview.DryRun {
 		p.planned, _, err = preview.Placement(ctx, c, p.Job, a.assumedTasks(), options)
 	} else {

@@ -128,6 +128,10 @@ func (r *Run) create(ctx context.Context, c console.Client, job api.Job) error {
 	return jobview.Printer(env).Print(r.Results.To, r.Results.Options, l)
 }
 
+func (r *Run) writeOptions() api.WriteOptions {
+	return api.WriteOptions{IfMatch: r.IfMatch, ExplicitCopies: r.Spec.Given("copies")}
+}
+
 // client returns c with the overrides that the flags stand for.
 func (r *Run) client(c console.Client) console.Client {
 	c = preview.Flags{WithoutData: r.WithoutData}.Client(c)
@@ -148,7 +152,7 @@ func (r *Run) checkData(ctx context.Context, c console.Client, job *api.Job) (er
 		if err != nil && api.CodeOf(err) != api.JobNotFound {
 			return err
 		}
-		if !(api.WriteOptions{IfMatch: r.IfMatch}).Meets(w.Old.ETag) { // the node refuses the write, and says why
+		if !r.writeOptions().Meets(w.Old.ETag) { // the node refuses the write, and says why
 			return nil
 		}
 	}
@@ -189,7 +193,7 @@ func (r *Run) submit(ctx context.Context, c console.Client, job api.Job) (w api.
 		}
 	}
 
-	w, err = c.Put(ctx, job, api.WriteOptions{IfMatch: r.IfMatch})
+	w, err = c.Put(ctx, job, r.writeOptions())
 	if err == nil {
 		if job.Image == before.Job.Image {
 			warnOfKeptImage(r.report(), w)
@@ -237,7 +241,7 @@ func (r *Run) plan(ctx context.Context, job api.Job) error {
 		if err := r.checkData(ctx, c, &job); err != nil {
 			return fmt.Errorf("cannot plan %s: %w", job.Name, r.nameTaken(err, job))
 		}
-		planned, err := r.client(c).Plan(ctx, job, r.IfMatch == "", api.WriteOptions{IfMatch: r.IfMatch})
+		planned, err := r.client(c).Plan(ctx, job, r.IfMatch == "", r.writeOptions())
 		if err != nil {
 			return fmt.Errorf("cannot plan %s: %w", job.Name, r.nameTaken(err, job))
 		}
