@@ -80,9 +80,10 @@ func BenchmarkArchive(b *testing.B) {
 			m.must(tarImage + ` && orch volume create data && cd "$(docker volume inspect -f '{{.Mountpoint}}' data)" && ` + fill)
 
 			const docker = "docker run --rm -i --pull never --network none --log-driver none -v "
+			syncDisk := "sync -f " + strings.TrimSpace(m.types(b.Context(), "docker info -f '{{.DockerRootDir}}'").stdout)
 			took := map[string][]time.Duration{}
 			measure := func(what, line string) {
-				m.must("sync -f /var/lib/docker")
+				m.must(syncDisk)
 				start := time.Now()
 				m.must("cd /var/lib && " + line)
 				took[what] = append(took[what], time.Since(start))
@@ -93,7 +94,7 @@ func BenchmarkArchive(b *testing.B) {
 				measure("export", "orch volume export data >orch.tar")
 				measure("tar -x", docker+"tar"+n+":/data tar -xC /data <tar.tar")
 				m.must("docker volume rm tar" + n)
-				measure("tar -x, sync", docker+"tar"+n+":/data tar -xC /data <tar.tar && sync -f /var/lib/docker")
+				measure("tar -x, sync", docker+"tar"+n+":/data tar -xC /data <tar.tar && "+syncDisk)
 				measure("import", "orch volume import orch"+n+" <orch.tar")
 				m.must("docker volume rm tar" + n + " && orch volume rm --purge orch" + n + " && rm /var/lib/*.tar")
 			}
