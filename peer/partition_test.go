@@ -80,7 +80,7 @@ func TestClusterMoveOutlastsPartition(t *testing.T) {
 		to := c.Rest(away)[0]
 		c.Split([]*peertest.Node{away})
 		c.Pass(30 * time.Second)
-		c.Did(to.Agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: to.Name}))
+		c.Did(to.Agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: to.Name, WithoutData: true}))
 		c.Settle(time.Minute, c.Rest(away)...)
 		healed := c.Now()
 		c.Heal()

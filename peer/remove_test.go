@@ -168,7 +168,8 @@ func TestClusterMachineInstalledAnew(t *testing.T) {
 		says("pg.0", "has left the cluster; a new node is now named n2")
 		says("site.0", "orch deploy")
 
-		c.Did(asked.Agent.MoveTask(ctx, "pg.0", api.Moving{Node: "n2"}))
+		c.Refused(api.NotMovable)(asked.Agent.MoveTask(ctx, "pg.0", api.Moving{Node: "n2"})) // nobody has restored the directory
+		c.Did(asked.Agent.MoveTask(ctx, "pg.0", api.Moving{Node: "n2", WithoutData: true}))
 		c.Says("pg.0", func(t api.Task) bool { return t.State == api.Running && t.Node == anew.ID })
 	})
 }

@@ -50,12 +50,9 @@ func TestDockerInstalledAnew(t *testing.T) {
 	a.prints(ctx, "orch ps --no-trunc", 1, "restore the data there, then run: orch move shop-db.0 b; then run on that node: orch deploy")
 	a.prints(ctx, "orch ps --no-trunc", 1, "restore the data there, then run: orch move shop-queue.0 b")
 	a.must("orch move shop-db.0 b && orch node rm b")
-	for name, warnings := range map[string]int{"queue": 0, "cache": 1} { // nobody has put the cache back
-		if s := a.types(ctx, "orch move shop-"+name+".0 b"); s.code != 0 ||
-			strings.Count(s.stderr, "b had no volume shop_"+name) != warnings {
-			t.Errorf("the move of %s: got exit code %d and %q, want 0 and %d warnings of a new volume", name, s.code, s.stderr, warnings)
-		}
-	}
+	a.must("orch move shop-queue.0 b")
+	a.refuses(ctx, t, "orch move shop-cache.0 b", "--without-data") // nobody has put the cache back
+	a.must("orch move shop-cache.0 b --without-data")
 	b.must("cd /var/lib/shop && orch deploy")
 	b.prints(ctx, "cat /var/lib/shop/data/runs "+volume+"/runs", 4, "")
 	a.must(`orch volume rm shop_queue --node $(orch volume ls --no-trunc | ` +

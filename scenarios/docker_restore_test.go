@@ -83,17 +83,15 @@ func TestDockerRestore(t *testing.T) {
 	a.refuses(ctx, t, "orch move db.0", "orch volume create data")
 	a.refuses(ctx, t, "orch move db.0 b", "orch volume create data")
 	a.refuses(ctx, t, "orch move files.0", "orch move files.0 NODE")
-	a.refuses(ctx, t, "orch move cache.0 a", "anonymous volumes")
-	a.prints(ctx, "orch ps", 5, " pending ")
+	a.shows(ctx, "orch logs --raw cache.0", `run \d`) // an anonymous volume alone holds no task back
+	a.prints(ctx, "orch ps", 4, " pending ")
 
 	// A copy is listed with its history, and the volume itself is taken.
 	says(t, "taking a copy", a.types(ctx, "orch volume create data --node b").stderr, "b has only a copy")
 	a.shows(ctx, "orch ps --no-trunc", `to start from this copy, run: orch move db.0 b`)
 	a.must("orch volume history data && orch volume create data --node a")
 	a.must("orch move files.0 a")
-	a.must(`name=$(docker volume ls -q --filter label=orch.job=cache) && orch volume create $name --node a &&
-		orch update -d cache -v $name:/data`)
-	for _, job := range []string{"db", "files", "cache"} {
+	for _, job := range []string{"db", "files"} {
 		a.shows(ctx, "orch logs --raw "+job+".0", `run 2`) // its second run with these data
 	}
 
@@ -136,7 +134,7 @@ func rehearse(ctx context.Context, t *testing.T, live *machine) {
 	restore, start, _ := strings.Cut(recipe(t, "backup.md", "Rehearse", 1), "&&")
 	made := live.types(ctx, "cd /var/lib && "+restore)
 	says(t, "the restore", made.stdout, "8 jobs, all stopped", "db: volume data on a", "files: directory /var/lib/files on a",
-		"cache: anonymous volume at /data on a", "tick: constraint node.hostname==a",
+		"tick: constraint node.hostname==a",
 		"orch api-token create ci --role deploy --project shop")
 	r := &machine{Second: live.Second, t: t, name: "rehearsal", env: append(slices.Clone(live.env), "ORCH_API=127.0.0.1:7170")}
 	r.agent(ctx, strings.TrimSpace(start)+" --allow host-mounts")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/sharing"
 )
 
 // No record of the new cluster names an old engine, or a volume's incarnation. So nothing that lies on an old machine is used, followed
@@ -76,8 +77,15 @@ func (r *rebuild) addPins() {
 			r.report.Unheld = append(r.report.Unheld, k.Job)
 			continue
 		}
+		if !waitsForItsNode(&j.Spec, a) {
+			r.report.Unheld = append(r.report.Unheld, k.Job)
+			for _, path := range a.AnonymousPaths() {
+				r.report.Unnamed = append(r.report.Unnamed, Data{Name: path, Task: a.Key.String(), Node: r.nameOf(a.Owner())})
+			}
+			continue
+		}
 		pins[k] = cmp.Or(pins[k], &record.Pin{NodeName: r.nameOf(a.Owner())})
-		pins[k].AnonymousPaths = strings.Split(a.AnonymousVolumes, ":")
+		pins[k].AnonymousPaths = a.AnonymousPaths()
 	}
 	for _, k := range slices.SortedFunc(maps.Keys(pins), func(a, b record.PinKey) int {
 		return cmp.Or(strings.Compare(a.Job, b.Job), a.Slot-b.Slot)
@@ -95,6 +103,13 @@ func (r *rebuild) addPins() {
 			r.describePin(&j.Spec, pin)
 		}
 	}
+}
+
+// waitsForItsNode reports whether a task with anonymous volumes would stay down after the loss of its node. Any other starts with new
+// ones then, and so it does after a restore.
+func waitsForItsNode(spec *api.Job, task *record.Assignment) bool {
+	hasOtherData := len(spec.Data())+len(spec.BindingVolumes(task.Key.Slot)) > 0
+	return hasOtherData || sharing.DatabasePath(*spec, task.AnonymousPaths()) != ""
 }
 
 // describePin adds to the report the data for which a task of spec waits because of its pin.

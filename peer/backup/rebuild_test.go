@@ -44,9 +44,9 @@ func checkExample(t *testing.T, b *Backup) {
 		Volumes: []Data{{Name: "pgdata", Node: "first", Copies: []string{"second"}}, {Name: "positions", Node: "first"}},
 		Dirs:    []Data{{Name: "/srv/files", Task: "files.0", Node: "second"}},
 		Unnamed: []Data{{Name: "/var/cache", Task: "cache.0", Node: "first"}},
-		Images:  []string{"app:1"}, Unheld: []string{"logs"}, Receivers: []string{"chat"},
+		Images:  []string{"app:1"}, Unheld: []string{"cache", "logs"}, Receivers: []string{"chat"},
 		Bound: []Binding{
-			{"cache", "anonymous volume at /var/cache on first"}, {"db", "volume pgdata on first"},
+			{"db", "volume pgdata on first"},
 			{"files", "constraint node.id==" + string(second) + " (second)"}, {"files", "directory /srv/files on second"},
 		},
 		Tokens:  []api.Token{{Name: "ci", Role: api.DeployRole, Projects: []string{"shop"}}},
@@ -64,7 +64,7 @@ func checkExample(t *testing.T, b *Backup) {
 		if j.ShouldRun() || w.IsDue(j) {
 			t.Errorf("job %s is not stopped", name)
 		}
-		if got, want := w.AbsentHolders(j, j.Slot(0)) != nil, slices.Contains([]string{"cache", "db", "files"}, name); got != want {
+		if got, want := w.AbsentHolders(j, j.Slot(0)) != nil, slices.Contains([]string{"db", "files"}, name); got != want {
 			t.Errorf("%s waits for data: got %t, want %t", name, got, want)
 		}
 	}
@@ -112,11 +112,22 @@ func TestRebuild(t *testing.T) {
 }
 
 func TestWhyATaskWaits(t *testing.T) {
-	w, _, _ := rebuilt(t, example(t), newKey)
+	b := example(t)
+	database := &record.Job{Spec: api.NewJob(), Stamp: record.Writer(first + ".boot").FirstStamp(uint64(then.UnixMilli()))}
+	database.Spec.Name, database.Spec.Driver, database.Spec.Image, database.Spec.Replicas = "mysql", "docker", "mysql:8", 1
+	jobRecord, err := database.Record(then)
+	testkit.Must(t, err)
+	owned := gossip.Stamp{Major: 1, Mid: string(first), Minor: 1, Writer: database.Stamp.Writer}
+	task := &record.Assignment{State: api.Running, AnonymousVolumes: "/var/lib/mysql", Key: database.Slot(0), Stamp: owned}
+	taskRecord, err := task.Record(then)
+	testkit.Must(t, err)
+	b.Records = append(b.Records, jobRecord, taskRecord)
+
+	w, _, _ := rebuilt(t, b, newKey)
 	for name, want := range map[string]string{
 		"db":    "was on first before the restore; to adopt the volume on a node, run: orch volume create pgdata --node NODE",
 		"files": "once the data is on a node, run: orch move files.0 NODE",
-		"cache": "orch update cache -v NAME:/var/cache",
+		"mysql": "orch update mysql -v NAME:/var/lib/mysql",
 	} {
 		j := w.Index.Job(name)
 		got := policy.Recovery(w).WhyWaitsForData(j, j.Slot(0)).String()

@@ -13,7 +13,8 @@ type Report struct {
 	Images  []string // the images that no registry is known to have
 
 	Bound []Binding // what ties jobs to the old machines
-	// Unheld has the jobs that write data for which no task waits: global jobs, and jobs with network storage.
+	// Unheld has the jobs that write data for which no task waits: global jobs, jobs with network storage, and jobs with
+	// only anonymous volumes that are no database server.
 	Unheld []string
 
 	// Tokens has the API tokens. They are not restored, since each names the certificate of the former cluster, and some may have been

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/effect"
@@ -70,7 +69,7 @@ func (m *Mounts) dataDirs(key record.SlotKey) []string {
 }
 
 // noteMounted records the mount point of each of the slot's data directories.
-func (m *Mounts) noteMounted(key record.SlotKey, found *effect.FindMounts, _ time.Time) {
+func (m *Mounts) noteMounted(key record.SlotKey, found *effect.FindMounts) {
 	m.recorded[key] = true
 
 	pinRecordKey := key.PinKey().TableKey()

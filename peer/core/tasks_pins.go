@@ -269,7 +269,7 @@ func (f *taskFlow) noteMounts(driver string, key record.SlotKey) {
 		return
 	}
 
-	t.mounts.noteMounted(key, found, f.Now)
+	t.mounts.noteMounted(key, found)
 	if t.cfg.FindsWriters {
 		t.mounts.noteUse(spec, key, t.sharersOf(spec, key, f.Now))
 	}

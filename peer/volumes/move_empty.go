@@ -35,9 +35,10 @@ func (mv *move) checkVolumesArrive(ctx context.Context, w *world.World, migratio
 	}
 
 	// The answer leaves out what an earlier move has left on the target, which is outdated.
-	ctx, cancel := context.WithTimeout(ctx, core.SearchTimeout)
-	defer cancel()
-	answer := mv.searchNode(ctx, mv.target.ID, rpc.SearchRequest{Volumes: lacking})
+	answer, err := rpc.SearchVolumes.Allow(core.SearchTimeout).Call(ctx, mv.state.RPC, mv.target.ID, rpc.SearchRequest{Volumes: lacking})
+	if err != nil {
+		return err
+	}
 	if answer.Fault != "" {
 		return api.Errorf(api.NodeUnreachable, "cannot check whether node %s has the data of task %s: %s", mv.target.Name, mv.slot, answer.Fault)
 	}
@@ -103,8 +104,15 @@ func hasNoFiles(content api.PathContent) bool {
 
 // withoutDataError returns the refusal of a move that would leave the described data behind.
 func (mv *move) withoutDataError(w *world.World, data string) error {
+	job := w.Job(mv.slot.Job)
+	recovery := policy.Recovery(w)
 	command := strings.TrimSpace(mv.slot.String() + " " + mv.target.Name)
-	hint := reason.Combine(policy.Recovery(w).AdviseOldData(w.Job(mv.slot.Job), mv.slot, ""), reason.New(reason.RestoreOrSkip, command))
+	hint := reason.New(reason.RestoreOrSkip, command)
+
+	// While a live node has older data, the user has to choose between that and none.
+	if old, choices := recovery.LiveOldData(job, mv.slot, recovery.OldDataOf(job, mv.slot)); choices != nil {
+		hint = reason.New(reason.JoinedBySemicolon, old, choices)
+	}
 	return api.Errorf(api.NotMovable, "task %s would start without its current data in %s, which cannot be copied", mv.slot, data).
 		WithHint("%s", hint)
 }

@@ -353,6 +353,9 @@ func TestCopiesDoNotFollowAHomeThatWasSetBack(t *testing.T) {
 				c.wantAdvice("move db.0 "+holder.Name, "move db.0 "+primary.Name)
 				c.pass(3 * copyEvery)
 				c.wantReplica(holder, newer)
+				if got := c.writer(); got != nil {
+					c.fail("the task runs on %s, want it to wait for a choice", got)
+				}
 
 				c.must(c.follow(c.advice()[i]))
 				c.awaitTaskOn([]*machine{holder, primary}[i])
@@ -488,7 +491,7 @@ func TestJobWithAVolumeElsewhereStopsNoCopies(t *testing.T) {
 		c.pass(copyEvery)
 		old.crash()
 		c.pass(copyEvery)
-		c.must(c.orch("move db.0 %s", next))
+		c.must(c.orch("move db.0 %s --without-data", next))
 		c.awaitTaskOn(next)
 		c.must(c.orch("update db --copies 1"))
 		c.write()
@@ -499,17 +502,17 @@ func TestJobWithAVolumeElsewhereStopsNoCopies(t *testing.T) {
 // The volume beside a replica is empty.
 func TestHomeThatIsSetBackToItsTimeAsACopyDoesNotStartEmpty(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 2}, func(c *cluster) {
-		older, next := c.writeAndReplicate(), c.holders()[0]
+		c.writeAndReplicate()
+		next := c.holders()[0]
 		next.save()
 		c.must(c.orch("move db.0 %s", next))
 		c.awaitTaskOn(next)
 		newer := c.writeAndReplicate()
 		next.setBack(true)
 		c.bringBack(next)
-		c.wantFiles(older)
-		c.await("there is advice", time.Minute, func() bool { return len(c.advice()) > 0 })
+		c.wantMessage("waiting because the copy on")
 		c.must(c.follow(c.advice()[0]))
-		c.await("the task has left", time.Minute, func() bool { return c.writer() != next })
+		c.await("the task has left", time.Minute, func() bool { return c.runs() && c.writer() != next })
 		c.wantFiles(newer)
 	})
 }

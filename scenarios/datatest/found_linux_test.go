@@ -138,7 +138,7 @@ func TestMoveThatGivesUpTheDataOfAJobWithoutTasksIsNoRefusal(t *testing.T) {
 			m3: orch leave
 			orch run --name a -v va:/va -d app:1
 			orch scale a=0`)
-		y.do("orch move a.0").want(0)
+		y.do("orch move a.0 --without-data").want(0)
 	})
 }
 

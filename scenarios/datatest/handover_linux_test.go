@@ -32,6 +32,21 @@ func (c *cluster) setBackBehindReplicas() files {
 	return newer
 }
 
+// runBehindReplica is setBackBehindReplicas, but the task starts on the old data, because the machine with the replica is down then.
+func (c *cluster) runBehindReplica() files {
+	c.t.Helper()
+	primary, holder := c.primary(), c.holders()[0]
+	primary.save()
+	newer := c.writeAndReplicate()
+	holder.kill()
+	primary.setBack(true)
+	primary.boot()
+	c.awaitTaskOn(primary)
+	c.bringBack(holder)
+	c.wantMessage("has data that the primary on node " + primary.Name + " lacks")
+	return newer
+}
+
 func TestNewHomeIsFencedFromItsFirstWrite(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 2}, func(c *cluster) {
 		to := c.holders()[0]
@@ -118,7 +133,7 @@ func TestCopiesGoOnWhenASecondVolumeComesAndGoes(t *testing.T) {
 func TestPendingMoveIsNoConsentToADamagedCopy(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
 		primary, holder := c.primary(), c.holders()[0]
-		c.setBackBehindReplicas()
+		c.runBehindReplica()
 		c.spoil(holder, table, cutShort)
 		c.must(c.orch("move db.0 %s", holder))
 		c.wantMessage(holder.Name + " has a damaged copy")
@@ -291,12 +306,12 @@ func TestFewerCopiesKeepTheLaterWritesOfAnEarlierHome(t *testing.T) {
 // snapshots of the copy.
 func TestFailedHandoverPromotesNoCopy(t *testing.T) {
 	t.Run("move", func(t *testing.T) { failHandover(t, (*cluster).writeAndReplicate) })
-	t.Run("fallback", func(t *testing.T) { failHandover(t, (*cluster).setBackBehindReplicas) })
+	t.Run("fallback", func(t *testing.T) { failHandover(t, (*cluster).runBehindReplica) })
 
 	// The new volume sorts before or after the old one.
 	for _, name := range []string{"backups", "reports"} {
 		out := api.Volume{Type: "volume", Source: name, Target: "/out"}
-		t.Run("fallback with "+name, func(t *testing.T) { failHandover(t, (*cluster).setBackBehindReplicas, out) })
+		t.Run("fallback with "+name, func(t *testing.T) { failHandover(t, (*cluster).runBehindReplica, out) })
 	}
 }
 

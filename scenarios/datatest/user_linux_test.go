@@ -135,7 +135,7 @@ func (c *cluster) move(id string, m api.Moving) error {
 		}
 	}
 	hasCopies := slices.ContainsFunc(c.volumes(), func(v api.VolumeCopy) bool { return v.Name == volume && v.Copy })
-	undo := c.model.allow(leave{empty: m.WithoutData || !hasCopies,
+	undo := c.model.allow(leave{empty: m.WithoutData,
 		other: m.WithoutData || !hasCopies && id != task, chosen: c.named(m.Node)})
 	began := time.Now()
 	t, err := c.service().MoveTask(c.t.Context(), id, m)

@@ -79,7 +79,7 @@ func (y *year) groupOf(c *call) []*data {
 }
 
 // noteMove notes what a person has accepted for d, which lay on home, by a move. These are the recipes of the manual. A move
-// between healthy machines accepts nothing.
+// between healthy machines accepts nothing, and only --without-data accepts an empty volume.
 func (y *year) noteMove(c *call, d *data, home *machine, byHand bool) {
 	plain := c.before.home(d.volume) == "" && filepath.IsAbs(d.key)
 	jobs := c.jobsIn(c.before)
@@ -101,12 +101,13 @@ func (y *year) noteMove(c *call, d *data, home *machine, byHand bool) {
 	case home == nil:
 	case c.on.isolated || slices.ContainsFunc(c.on.cuts, func(s span) bool { return s.to.After(c.began) }):
 		d.forked = true
-	case c.has("--without-data"), plain, byHand, d.harmed:
+	case c.has("--without-data"), plain: // the agents see one file system, and so cannot tell that a machine's directory is empty
 		d.accept(c, true)
+	case byHand, d.harmed:
+		d.accept(c, false)
 	case home.outOfReachSince(c.began):
-		startsEmpty := len(c.before.copies(d.volume)) == 0
-		d.accept(c, startsEmpty)
-		if startsEmpty { // the new volume has copies only if a job asks for them, see noteWishes
+		d.accept(c, false)
+		if len(c.before.copies(d.volume)) == 0 { // the restored volume has copies only if a job asks for them, see noteWishes
 			d.lower(0)
 		}
 	}

@@ -533,7 +533,7 @@ func TestStartCheckAcceptsSuccessorsOfDisk(t *testing.T) {
 	})
 }
 
-func TestStartCheckReportsBlankDisk(t *testing.T) {
+func TestStartCheckWaitsOnABlankDisk(t *testing.T) {
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.Nodes[0].Engine.Mount("/mnt/disk", true)
 		r.Nodes[0].Engine.SetDir("/mnt/disk", runtime.DirState{Disk: "old"})
@@ -541,10 +541,11 @@ func TestStartCheckReportsBlankDisk(t *testing.T) {
 		r.must("run -d --name backup --type batch -v /mnt/disk:/d" + onFirstNode + "tar")
 
 		r.reboot(func(n *peertest.Node) { n.Engine.SetDir("/mnt/disk", runtime.DirState{Disk: "new", Empty: true}) })
+		r.wantWait("db", "/mnt/disk on n0 is empty, and on another disk")
+		r.awaitTask("backup", 0)
+		r.reboot(func(*peertest.Node) {})
+		r.override("db", "move db.0 n0", 0)
+		r.reboot(func(*peertest.Node) {})
 		r.awaitTask("db", 0)
-		r.wantAlertOf("db")
-		if got := r.run("status").Out; !strings.Contains(got, "db.0 started without its data") || strings.Contains(got, "backup.0") {
-			t.Errorf("got\n%swant an alert for the service only", got)
-		}
 	})
 }

@@ -52,6 +52,7 @@ func TestDownByNameDeletesWhatWasCreatedForTheProject(t *testing.T) {
 	compose := composeIn(t, shopWithAllKinds)
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.must("volume create shop_notes")
+		r.must("volume create archive")
 		r.must(compose + "run --rm db migrate") // creates the volumes of db before any service does
 		r.must(compose + "up -d")
 		r.must(compose + "down")
@@ -65,6 +66,7 @@ func TestDownByNameDeletesWhatWasCreatedForTheProject(t *testing.T) {
 func TestDownWithAFileDeletesWhatItsServicesMount(t *testing.T) {
 	before, after := composeIn(t, shopWithAllKinds), composeIn(t, shopWithData)
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.must("volume create archive")
 		r.must(before + "up -d")
 		r.must(before+"down -v web", "volume shop_data is kept: in use by shop-db")
 		r.wantVolumes("archive fixed shop-db_cache shop_data")

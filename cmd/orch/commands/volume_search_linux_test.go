@@ -289,10 +289,44 @@ func TestSearchForAnExternalVolume(t *testing.T) {
 	job.Volumes[0].External = true
 
 	withSearch(t, "missing", func(t *testing.T, r searchRig) {
-		r.wantEffects(job, "missing", "new")
-		const file = "\nservices: {db: {image: db, volumes: ['typo:/d']}}\nvolumes: {typo: {external: true}}"
-		r.must(composeIn(t, file)+"up -d --wait", "warning:", "typo")
-		r.wantVolumes("typo")
+		r.wantEffects(job, "missing")
+		const file = "\nservices: {db: {image: db, volumes: ['typo:/d']}, web: {image: web, volumes: ['typo:/d']}}\n" +
+			"volumes: {typo: {external: true}}"
+		up := composeIn(t, file) + "up -d"
+		r.run(up).Want(t, exit.NotFound, "nothing was changed", "orch volume create typo --node NODE")
+		r.wantVolumes("")
+
+		r.must("volume create typo --node n1")
+		r.must(up + " --wait")
+		r.awaitTask("shop-db", 1)
+	})
+
+	withSearch(t, "on a node that is down", func(t *testing.T, r searchRig) {
+		r.leave(0)
+		r.Crash(r.Nodes[0])
+		r.Pass(time.Minute)
+		_, err := r.Nodes[2].Agent.Submit(t.Context(), job, api.WriteOptions{})
+		testkit.Must(t, err)
+		r.wantWait(job.Name, "may be on n0")
+		r.wantVolumes("")
+
+		r.Nodes[0].Start()
+		r.awaitTask(job.Name, 0)
+	})
+
+	withSearch(t, "of a global job", func(t *testing.T, r searchRig) {
+		r.leave(0)
+		global := job
+		global.Type = api.GlobalJob
+		_, err := r.Nodes[2].Agent.Submit(t.Context(), global, api.WriteOptions{})
+		testkit.Must(t, err)
+		r.Pass(time.Minute)
+		if dir := r.Nodes[1].Volumes.DirOf("shop_data"); dir != "" {
+			t.Errorf("got a volume in %s, want none", dir)
+		}
+
+		r.leave(1, 2)
+		r.Within(10*time.Minute, "the job runs", peertest.Running(3, job.Name, r.Nodes...))
 	})
 
 	withSearch(t, "empty", func(t *testing.T, r searchRig) {

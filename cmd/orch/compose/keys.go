@@ -375,7 +375,7 @@ var keys = []key{
 	honoured("volumes.name", ""),
 	honoured("volumes.driver", ""),
 	honoured("volumes.driver_opts", ""),
-	honoured("volumes.external", "orch warns and creates it if no node has it, and `orch rm --volumes` keeps it"),
+	honoured("volumes.external", "some node must already have it, and `orch rm --volumes` keeps it"),
 	honoured("volumes.x-orch-data",
 		"`network` if every node can access the volume's data, or `node` if only the node that created it can. By default, orch infers this from the driver and its options: NFS, sshfs or rclone are on the network, and local-persist is not"),
 	honoured("volumes.x-orch-copies",

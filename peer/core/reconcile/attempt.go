@@ -373,6 +373,11 @@ func (s *State) reconcileNoContainer(key record.SlotKey, attempt *record.Assignm
 		return []action.Action{report}
 	}
 
+	// A start that keeps checking its data would keep a move from taking over the slot.
+	if attempt.AwaitsOverride() && attempt.HandoverBoot != "" && attempt.HandoverBoot == s.Boot {
+		return nil
+	}
+
 	// Wait while the task being replaced may still be running.
 	if s.PredecessorMayRun != nil && s.PredecessorMayRun(attempt) {
 		return nil

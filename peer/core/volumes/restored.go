@@ -2,10 +2,12 @@ package volumes
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -14,7 +16,7 @@ import (
 )
 
 // A cluster that was restored from a backup waits for the former cluster's volumes, see [record.FormerNode]. A user ends the wait by having
-// a node adopt a volume, or by moving the task. Neither changes the data on the node.
+// a node adopt a volume, by moving the task, or by deploying its job without the data. None of these changes the data on a node.
 
 // Contents describes what a node stores under the name of a volume that the cluster is waiting for.
 type Contents int
@@ -119,6 +121,50 @@ func (m *Manager) adoptionRecord(former *record.Volume, local runtime.Volume, co
 		adopted.AdoptReplica()
 	}
 	return adopted
+}
+
+// SlotsAwaitingRestore lists the slots of a job, which may be nil, that are waiting for their data after a cluster restore.
+func SlotsAwaitingRestore(w *world.World, job *record.Job) (slots []record.SlotKey) {
+	if job == nil {
+		return nil
+	}
+	for i := range job.Replicas() {
+		if policy.Recovery(w).Awaited(job, job.Slot(i)) != nil {
+			slots = append(slots, job.Slot(i))
+		}
+	}
+	return slots
+}
+
+// GiveUpAwaited returns the records that end the slots' wait for their data. Their tasks are then placed like those of a new job, so
+// they still use a volume that the search finds on a node.
+func (m *Manager) GiveUpAwaited(slots []record.SlotKey, now time.Time) (records []gossip.Record, _ error) {
+	w := m.host.World(now)
+
+	var givenUp []*record.Volume
+	for _, key := range slots {
+		job := m.index.Job(key.Job)
+		awaited := policy.Recovery(w).Awaited(job, key)
+		if awaited == nil {
+			continue
+		}
+
+		for _, volume := range awaited.Volumes {
+			if !slices.ContainsFunc(givenUp, func(other *record.Volume) bool { return other.Key == volume.Key }) {
+				givenUp = append(givenUp, m.writer.MarkDataDeleted(volume))
+			}
+		}
+		if w.ActivePin(job, key).AwaitsRestore() {
+			released, err := m.pinAfterMove(w, job, key, api.Node{}).Record(now)
+			if err != nil {
+				return nil, err
+			}
+			records = append(records, released)
+		}
+	}
+
+	volumeRecords, err := record.EncodeVolumes(givenUp, now)
+	return append(records, volumeRecords...), err
 }
 
 // TargetOfAwaited chooses the node for a user's move of a task that is waiting for its data after a cluster restore.

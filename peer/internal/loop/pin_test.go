@@ -109,7 +109,7 @@ func TestClusterFindsDataAgain(t *testing.T) {
 				t.Errorf("moving the task to any node, although one has old data: %v (%s), want %q", refused, refused.Hint, want)
 			}
 		}
-		c.Did(owner.Agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: there.Name}))
+		c.Did(owner.Agent.MoveTask(t.Context(), "pg.0", api.Moving{Node: there.Name, WithoutData: true}))
 		c.Says("pg.0", func(t api.Task) bool { return t.State == api.Running && t.Node == there.ID && t.Home == there.ID })
 		other.Start()
 		c.Settle(time.Minute, c.Nodes...)

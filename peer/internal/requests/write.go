@@ -27,7 +27,11 @@ func (rq *Requests) Submit(ctx context.Context, spec api.Job, o api.WriteOptions
 	if err := rq.checkUploads(ctx, spec); err != nil {
 		return api.Written{}, err
 	}
-	return rq.create(ctx, rq.withFound(ctx, change.Create(spec.Spec(), o), spec))
+	w, err := rq.create(ctx, rq.withFound(ctx, change.Create(spec.Spec(), o), spec))
+	if err != nil {
+		return w, err
+	}
+	return w, rq.endWaitForRestore(ctx, w.Job.Name, o)
 }
 
 // create writes a job that must not exist yet.
@@ -57,10 +61,11 @@ func (rq *Requests) Put(ctx context.Context, spec api.Job, o api.WriteOptions) (
 	var old *record.Job
 	rq.state.Read(func(c *core.Core) { old = c.Table.Job(spec.Name) })
 	w, err := rq.state.WriteJob(ctx, rq.withFound(ctx, change.Replace(spec.Spec(), o), spec))
-	if err == nil {
-		rq.state.Update(func(c *core.Core) { c.NoteDeployed(old, w.Job, time.Now()) })
+	if err != nil {
+		return w, err
 	}
-	return w, err
+	rq.state.Update(func(c *core.Core) { c.NoteDeployed(old, w.Job, time.Now()) })
+	return w, rq.endWaitForRestore(ctx, w.Job.Name, o)
 }
 
 // Remove removes a job for good, see api.Service.

@@ -50,7 +50,8 @@ func printRestore(w io.Writer, cluster string, b *backup.Backup, r *backup.Repor
 	printSection(output.ReportTo(w), "Jobs that were bound to an old node:", output.Texts(r.Bound, func(b backup.Binding) string {
 		return b.Job + ": " + b.What
 	}))
-	printSection(output.ReportTo(w), "Jobs that do not wait for their data, since they are global or use network storage:", r.Unheld)
+	printSection(output.ReportTo(w),
+		"Jobs that do not wait for their data, since they are global, or use network or anonymous volumes:", r.Unheld)
 	printSection(output.ReportTo(w), "Images not known to be in a registry (upload them with orch deploy or orch image push):", r.Images)
 	printSection(output.ReportTo(w), "API tokens were not restored. To create them again:", output.Texts(r.Tokens, tokenCommand))
 	next := slices.Clone(start)

@@ -130,7 +130,8 @@ func TestOtherImagesAfterDown(t *testing.T) {
 		},
 		"gone": func(h *hookCluster, registry *fake.Registry) {
 			registry.Pulled = nil
-			h.want("deploy", exit.Done, "warning: the image that last ran on the data of db", "is gone")
+			h.want("deploy", exit.Refused, "the image that last ran on the data of db", "is gone", "orch deploy --pull")
+			h.want("deploy --pull", exit.Done)
 			h.wantDigests("2")
 		},
 		"slow registry": func(h *hookCluster, registry *fake.Registry) {
