@@ -48,7 +48,7 @@
 //	m2: remote orch ps     on another computer, which connects to m2
 //	interrupt              presses Ctrl-C in the last command that still runs
 //	wait 90s
-//	crash m1               also: kill (only the agent), isolate, and boot, which ends all three
+//	crash m1               also: shutdown (in good order), kill (only the agent), isolate, and boot, which ends them
 //	forecast m1            ends all faults, and checks orch explain --without m1 by a crash; ends one year in 6 (-forecast-every)
 //	cut m1 m2              one link, until: mend
 //	powercut 20m           all machines are off for that duration
