@@ -161,8 +161,8 @@ func TestDeletedNamesAreUniqueAndOverwriteNothing(t *testing.T) {
 
 		r.must("volume create app --node n0")
 		r.Did(r.Nodes[0].Volumes.MakeVolume(t.Context(), api.NamedVolume("foreign", ""), 0))
-		for _, name := range []string{"app", "foreign"} {
-			r.Refused(api.VolumeDiffers)(r.Nodes[2].Agent.CreateVolume(t.Context(), api.VolumeCreation{From: names[0], Name: name}))
+		for name, code := range map[string]api.Code{"app": api.VolumeExists, "foreign": api.VolumeDiffers} {
+			r.Refused(code)(r.Nodes[2].Agent.CreateVolume(t.Context(), api.VolumeCreation{From: names[0], Name: name}))
 			if got := r.read(0, name); got != "" {
 				t.Errorf("got %q in %s, want it empty", got, name)
 			}
