@@ -99,6 +99,7 @@ var draws = []struct {
 	{ofVolumes, 2, func(d dice) string { return "orch volume create " + d.of(volumeNames...) + " --node " + d.of(d.up...) }},
 	{ofVolumes, 4, func(d dice) string { return "orch volume restore " + d.copied() + " --as old" + d.rarely(" --at 20s") }},
 	{ofVolumes, 2, func(d dice) string { return "orch volume rm " + d.of(volumeNames...) + d.of("", " --node "+d.victim()) }},
+	{ofVolumes, 12, dice.takeBack},
 	{ofVolumes, 1, func(d dice) string { return "orch volume verify " + d.copied() }},
 	{ofSettings, 2, func(d dice) string {
 		return "orch secret " + d.of("create", "set", "set") + " key\norch update " + d.anyJob() + " --secret key"

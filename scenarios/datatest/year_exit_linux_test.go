@@ -141,9 +141,14 @@ func (y *year) volumeDiffers(c *call, v view) string {
 				return e.NodeName + " has no copy"
 			}
 		}
-	case "volume create", "volume restore":
+	case "volume export":
+		return y.exportDiffers(c)
+	case "volume create", "volume restore", "volume import":
 		if len(v.entries(cmp.Or(c.value("--as"), c.operand(0)))) == 0 {
 			return "the volume is not listed"
+		}
+		if c.replaces != nil {
+			return y.notReplaced(c, v)
 		}
 	case "volume rm":
 		old := func(e api.VolumeCopy) bool { return e.Used && e.CreatedAt.Before(c.began) } // a task that has waited makes a new one

@@ -181,6 +181,7 @@ func (y *year) noteStart(c *container) {
 	y.mu.Lock()
 	defer y.mu.Unlock()
 	y.containers = where(y.containers, func(o *container) bool { return o.on != c.on || o.id != c.id })
+	y.noteReplacements()
 
 	for _, v := range c.mounts {
 		has, err := read(v.Dir)

@@ -112,6 +112,7 @@ type year struct {
 	outside    outside
 	owedAlerts []*owedAlert
 	undos      []undo
+	archive    []byte               // of the last export
 	protected  map[string]time.Time // by URL: since when all machines have asked for a password
 	failed     []check              // with -keep-going, the checks that have failed
 }

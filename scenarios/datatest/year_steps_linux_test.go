@@ -1,6 +1,7 @@
 package datatest
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/csv"
@@ -221,6 +222,7 @@ func (y *year) wait(d time.Duration) {
 		y.pass(0)
 
 		y.noteLeft()
+		y.noteReplacements()
 		y.reap()
 		y.observe()
 		y.checkStarts()
@@ -321,6 +323,9 @@ type call struct {
 	stakes  []*atStake // what it may delete
 	effects []func()   // what the ledger has to note unless the command is refused
 
+	archive  bytes.Buffer // what an export has written, or an import reads
+	replaces *replacement // nil unless it may replace the data of a volume
+
 	interrupt func()        // presses Ctrl-C
 	done      chan struct{} // closed when code and out are final
 	code      int
@@ -386,6 +391,7 @@ func (y *year) command(m *machine, line string) *call {
 	y.noteTarget(c)
 	y.noteIntent(c)
 	y.noteStakes(c)
+	y.intendReplacement(c)
 	y.launch(c)
 	if !background {
 		y.until(2*commandLimit, func() bool { return !slices.Contains(y.calls, c) })
@@ -408,6 +414,10 @@ func (y *year) launch(c *call) {
 		run.Dial = agent.ServeAPI()
 	}
 	switch {
+	case c.name == "volume export":
+		run.Stdout = &c.archive
+	case c.name == "volume import":
+		run.Stdin = &c.archive
 	case slices.Contains(waiting, c.name) && !c.has("--timeout"):
 		run.Args = slices.Insert(run.Args, len(strings.Fields(c.name)), "--timeout=40s")
 	case c.name == "compose up", c.name == "compose start":
@@ -443,6 +453,7 @@ func (y *year) reap() {
 			y.noteUndos(c)
 			y.noteRelease(c)
 			y.noteMistake(c)
+			y.noteExport(c)
 			y.checkStarts()
 			y.checkExit(c)
 		default:
