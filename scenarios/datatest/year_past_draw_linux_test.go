@@ -257,5 +257,6 @@ func (d dice) outageOfUnnamed() string {
 	if d.job("store").Name != "" {
 		return none
 	}
-	return fmt.Sprintf("orch run --name store redis:1\norch move store.0 %s\ncrash %[1]s\nwait 45s\nboot %[1]s", d.spared())
+	const steps = "orch run --name store %s:1\norch move store.0 %s\ncrash %[2]s\nwait 45s\nboot %[2]s"
+	return fmt.Sprintf(steps, d.of("redis", databaseImage), d.spared())
 }

@@ -180,7 +180,8 @@ func (y *year) precedesMove(g gap) bool {
 // judgeUnnamed reports a gap in an anonymous volume or a VOLUME, unless a fault or the user has caused it. Such storage has no copies.
 func (y *year) judgeUnnamed(name check, g gap) {
 	away := g.was.by.on.troubled(g.was.at, g.began) || g.on.troubled(g.began, g.began)
-	if away || y.census.apart.Add(news).After(g.was.at) {
+	leftDatabase := g.on != g.was.by.on && strings.HasPrefix(g.spec.Image, databaseImage) // it has to wait for its node
+	if !leftDatabase && (away || y.census.apart.Add(news).After(g.was.at)) {
 		y.oweDataLeft(g)
 		return
 	}

@@ -13,8 +13,11 @@ import (
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
 
+// databaseImage is the one image that orch knows as a database server.
+const databaseImage = "mongo"
+
 // imageVolumes has the VOLUME of each image that declares one. That of pg is below the path at which years mount a volume.
-var imageVolumes = map[string]string{"redis": "/data", "pg": "/data/pg"}
+var imageVolumes = map[string]string{"redis": "/data", "pg": "/data/pg", databaseImage: "/data/db"}
 
 // volumeOfImage returns the VOLUME of an image, or "".
 func volumeOfImage(image string) string {

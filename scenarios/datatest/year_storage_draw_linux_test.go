@@ -102,7 +102,8 @@ func (d dice) interruptedMigration() string {
 // imageWithVolume draws a command about a job outside the project whose image has a VOLUME.
 func (d dice) imageWithVolume() string {
 	if d.job("store").Name == "" {
-		return "orch run --name store" + d.of(" redis:1", " --replicas 2 redis:1", " -v vs:/data"+d.of("", d.copyFlags())+" pg:1")
+		return "orch run --name store" +
+			d.of(" redis:1", " "+databaseImage+":1", " --replicas 2 redis:1", " -v vs:/data"+d.of("", d.copyFlags())+" pg:1")
 	}
 	return "orch " + d.of("update store -e K="+d.of("1", "2"), "update store"+d.constraint(), "restart store", "move store.0 "+d.of(d.up...))
 }
