@@ -141,6 +141,8 @@ func (bd *Bidder) inheritHistory(job *record.Job, assignment, previous *record.A
 		assignment.OwnedSinceEpoch = cmp.Or(previous.OwnedSinceEpoch, previous.RunEpoch())
 	}
 
+	assignment.DataChangedBy = previous.DataChangedBy
+
 	sameVersion := previous.Hash == assignment.Hash
 	crashedRecently := previous.State == api.Failed || now.Sub(previous.Crashes.Last) < record.SteadyAfter
 	if sameVersion && crashedRecently {
