@@ -86,7 +86,7 @@ func TestStepsAndOneOffsHaveTheNetworksOfTheirService(t *testing.T) {
 		o.orch("rollback -p shop", exit.Done)
 		o.answers("network ls", exit.Done, "shop_back shop-db ")
 		testkit.Write(t, file, strings.Replace(shopWithNetworks, "front: {}", "front: {internal: true}", 1))
-		o.orch("deploy -p shop "+file, exit.Done, "the network shop_front becomes internal")
+		o.orch("deploy -p shop "+file, exit.Done, "job shop-web can no longer reach the LAN")
 
 		o.orch("rm once", exit.Done)
 		testkit.Write(t, file, strings.Replace(shopWithNetworks, "command: send", "image: bad", 1)) // only a step that fails is kept

@@ -1,6 +1,7 @@
 package warnings
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -88,17 +89,6 @@ func DeclaresNetworks(job api.Job) bool {
 	return job.Labels[api.LabelNetworks] != "" || len(job.InternalNetworks()) > 0
 }
 
-// NotIsolated returns the warning for the networks of a job or project in an open cluster.
-func NotIsolated(name string) api.Warning {
-	return api.Warning{
-		Code:    api.WarnNotIsolated,
-		Subject: name,
-		Detail: fmt.Sprintf("the networks of %s are not enforced: the cluster is open, "+
-			"so every container can reach every service and the internet", name),
-		Hint: "to enforce them, run: orch network isolate",
-	}
-}
-
 func (w Write) openCluster() []api.Warning {
 	old, next := w.oldSpec(), &w.Next.Spec
 	sameNetworks := slices.Equal(old.Networks(), next.Networks()) && slices.Equal(old.InternalNetworks(), next.InternalNetworks())
@@ -108,7 +98,10 @@ func (w Write) openCluster() []api.Warning {
 	if setting := &w.World().Index.Isolation; setting.Isolated || setting.IsChosen() {
 		return nil
 	}
-	return []api.Warning{NotIsolated(next.Name)}
+
+	detail := fmt.Sprintf("the networks of %s are not enforced: the cluster is open, "+
+		"so every container can reach every service and the internet", cmp.Or(next.Project(), next.Name))
+	return one(api.WarnNotIsolated, next.Name, detail, "to enforce them, run: orch network isolate")
 }
 
 // missingNetwork warns of the nodes without a task network on which a service that the write starts has to run.

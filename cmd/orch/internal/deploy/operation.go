@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
@@ -47,7 +48,7 @@ type operation struct {
 func (d Deployer) newOperation(goal purpose, source compose.Source, options Options) *operation {
 	env := d.Session.Env
 	opts := &options
-	report := notices(d.Observer.Observe)
+	report := withoutRepeatedWarnings(notices(d.Observer.Observe))
 
 	p := &plan{
 		Plan:              compose.Plan{Project: source.Project},
@@ -144,7 +145,17 @@ var unprinted = []api.WarningCode{
 	// The deploy holds the lock, and decides when steps, migrations and canaries run.
 	api.WarnProjectLocked, api.WarnStepBlocked, api.WarnWorkRepeated, api.WarnNoCanary,
 	// The planner reports these for the whole project, of which the node sees only the part that is written so far.
-	api.WarnLoginMissing, api.WarnSecretMissing, api.WarnNotIsolated,
+	api.WarnLoginMissing, api.WarnSecretMissing,
+}
+
+// withoutRepeatedWarnings returns a reporter that drops a warning that it has had before, since several services can cause the same one.
+func withoutRepeatedWarnings(report output.Reporter) output.Reporter {
+	var seen sync.Map // services roll out concurrently
+	return func(m output.Message) {
+		if _, isRepeat := seen.LoadOrStore(m, true); !isRepeat || m.Level != output.Warning {
+			report(m)
+		}
+	}
 }
 
 // warnOfService prints the node's warnings about the write of a service, or its dry run.
