@@ -236,7 +236,7 @@ func TestLogEndsWhenItsJobLeavesTheProject(t *testing.T) {
 		put := func(name, project, version string) {
 			j := peertest.Service(name, 1)
 			j.Labels, j.Env = map[string]string{api.LabelProject: project}, map[string]string{"VERSION": version}
-			c.Put(c.Nodes[0], j, api.WriteOptions{})
+			c.Put(c.Nodes[0], j, api.WriteOptions{Accept: api.Risks(api.WarnProjectChanged)})
 			time.Sleep(time.Minute)
 		}
 		put("web", "shop", "1")
