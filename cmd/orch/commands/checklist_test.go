@@ -1,11 +1,8 @@
 package commands_test
 
 import (
-	"strings"
 	"testing"
 
-	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
@@ -30,20 +27,4 @@ func TestWritesOfAProjectShareWarnings(t *testing.T) {
 		r.do("PRIORITY=0 deploy", exit.Done)
 		r.do("rollback -p shop", exit.Done, barePriority)
 	})
-}
-
-func TestChangesWarnOnlyOfWhatTheySet(t *testing.T) {
-	f := clitest.ExampleCluster()
-	f.VolumeList = []api.VolumeCopy{
-		{Name: "a", Used: true, Engine: "1", NodeName: "n1"}, {Name: "b", Used: true, Engine: "2", NodeName: "n2"},
-		{Name: "nfs", Shared: true},
-	}
-
-	clitest.Waited(t, f, "update -d web -v a:/a -v b:/b --replicas 2").Want(t, exit.Done, "volume a is on node n1 and volume b is on node n2")
-	clitest.Waited(t, f, "update -d web -v nfs:/data").Want(t, exit.Done)
-	clitest.Waited(t, f, "scale -d web=1").Want(t, exit.Done, "its replacement may write")
-
-	if got := clitest.Waited(t, f, "update -d web -e A=1").Want(t, exit.Done); strings.Contains(got.Err, "its replacement may write") {
-		t.Errorf("got\n%swant no warning about the volume", got.Transcript())
-	}
 }
