@@ -332,11 +332,11 @@ func failHandover(t *testing.T, prepare func(*cluster) files, extra ...api.Volum
 		c.must(err)
 
 		c.catch("the task has stopped", 50*time.Millisecond, func() bool { return c.writer() == nil })
-		c.catch("the task runs again", 50*time.Millisecond, func() bool {
+		c.catch("the task runs again, or waits on its outdated data", 50*time.Millisecond, func() bool {
 			if got := c.filesOn(holder, volume); len(got) > 0 {
 				c.fail("got %v in the volume on %s, want it empty while it is a copy", got, holder)
 			}
-			return c.writer() == primary
+			return c.writer() == primary || strings.HasPrefix(c.task().Reason, "waiting because the copy on")
 		})
 
 		primary.RepairEngine()

@@ -99,7 +99,7 @@ func TestDryRunsSayWhatBecomesOfData(t *testing.T) {
 		y.do("orch node rm m2 --dry-run").want(4, "only an unreachable node")
 		y.do("orch node rm m1 --dry-run").want(0, "volume vc on m1 has no copy")
 		y.wantHome("m1", "va", "vc")
-		y.do("orch node rm m1").want(0, "volume vc on m1 has no copy", "newer data than its copy on m2")
+		y.do("orch node rm m1 --yes").want(0, "volume vc on m1 has no copy", "newer data than its copy on m2")
 
 		// The listing still names the removed node, so that name has to work.
 		y.do("orch rm b").want(0)

@@ -62,6 +62,11 @@ func (s *State) reconcileIdleAttempt(
 		return s.awaitPreemption(key, attempt, containers)
 	}
 
+	// A start that keeps checking its data would keep a move from taking over the slot.
+	if attempt.AwaitsOverride() && attempt.HandoverBoot != "" && attempt.HandoverBoot == s.Boot {
+		return nil
+	}
+
 	actions := s.startOrReportExit(key, attempt, container)
 	if containsStart(actions) {
 		return s.startIfReady(key, attempt, container, containers, actions)
@@ -371,11 +376,6 @@ func (s *State) reconcileNoContainer(key record.SlotKey, attempt *record.Assignm
 		const why = "not running within its start timeout"
 		report := action.Report{Key: key, Epoch: attempt.Epoch(), State: api.Failed, Failed: true, FailedStart: s.Now, Reason: why}
 		return []action.Action{report}
-	}
-
-	// A start that keeps checking its data would keep a move from taking over the slot.
-	if attempt.AwaitsOverride() && attempt.HandoverBoot != "" && attempt.HandoverBoot == s.Boot {
-		return nil
 	}
 
 	// Wait while the task being replaced may still be running.
