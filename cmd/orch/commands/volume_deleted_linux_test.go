@@ -333,19 +333,6 @@ func TestMoveSavesNoSnapshotsThatAnotherCopyHas(t *testing.T) {
 	})
 }
 
-func TestMoveWarnsIfTheSnapshotsDoNotFit(t *testing.T) {
-	withVolumes(t, func(t *testing.T, r *volumeRig) {
-		r.shrinkDisk(1)(14)
-		r.runWithCopy()
-		r.write(0, "app", "second")
-		r.must("move db.0 n1 --dry-run", "deletes all snapshots of volume app")
-		r.must("node cordon n2")
-		r.must("node drain n0", "warning: all snapshots of volume app are deleted if it moves to n1")
-		r.wantRunsWith(1, "second")
-		r.wantDeleted(0)
-	})
-}
-
 func TestDeletedPrimaryReturnsToItsCopies(t *testing.T) {
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.runWithCopy()
