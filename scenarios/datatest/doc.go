@@ -106,8 +106,7 @@
 //   - the restore of deleted data whose node has left or was reverted, or whose command failed or
 //     warned that the deletion is or may be final
 //   - that a deleted copy still has the data from before the command, if the command has overwritten it
-//   - directories that are only read, scratch volumes, tmpfs, the mounts of global jobs, and files
-//     uploaded by a deploy
+//   - directories that are only read, scratch volumes, tmpfs, and the mounts of global jobs
 //   - files outside volumes. These are checked only after an in-place restart of a running service,
 //     excluding sidecars and nodes that accept no tasks.
 //   - a task's data after its node is reverted to a VM snapshot

@@ -46,7 +46,12 @@ func (w Write) dataEffects() []api.Warning {
 	if w.Next.Removed || isNewAndStateless || LeavesDataAlone(*w.oldSpec(), w.Next.Spec) {
 		return nil
 	}
-	return ofEffects(volumes.Preview(w.World(), w.Next), effectCodes)
+
+	// A directory that was barred before is no reason to refuse another change.
+	effects := slices.DeleteFunc(volumes.Preview(w.World(), w.Next), func(data api.PlanData) bool {
+		return data.Effect == api.DataBarred && slices.Contains(w.oldSpec().Data(), data.Source)
+	})
+	return ofEffects(effects, effectCodes)
 }
 
 // OfSearch returns the warnings for the search results in the plan of a dry run. A write does not wait for that search.
@@ -101,17 +106,15 @@ func (w Write) mountedVolumes() (entries []api.VolumeCopy) {
 	return entries
 }
 
+// splitVolumes warns if the job's first task cannot start, because its volumes are on different machines.
 func (w Write) splitVolumes() []api.Warning {
 	if !w.setsMounts() {
 		return nil
 	}
-	return SplitVolumes(w.Next.Spec, w.mountedVolumes())
-}
 
-// SplitVolumes warns if the job's first task cannot start, because its volumes are on different machines.
-func SplitVolumes(job api.Job, entries []api.VolumeCopy) []api.Warning {
+	job := w.Next.Spec
 	needed := job.BindingVolumes(0)
-	primaries := slices.DeleteFunc(slices.Clone(entries), func(v api.VolumeCopy) bool {
+	primaries := slices.DeleteFunc(w.mountedVolumes(), func(v api.VolumeCopy) bool {
 		return !v.Used || v.Shared || !slices.Contains(needed, v.Name)
 	})
 	apart := slices.IndexFunc(primaries, func(v api.VolumeCopy) bool { return v.Engine != primaries[0].Engine })
@@ -131,7 +134,7 @@ func (w Write) foreignVolumes() (warnings []api.Warning) {
 	}
 
 	for _, volume := range w.mountedVolumes() {
-		if IsNameClash(w.Next.Spec.Project(), w.Next.Spec, volume) {
+		if isNameClash(w.Next.Spec.Project(), w.Next.Spec, volume) {
 			detail := fmt.Sprintf("job %s uses the volume %s of project %s", w.Next.Spec.Name, volume.Name, volume.Project)
 			const hint = "to give it a separate volume, choose another name"
 			warnings = append(warnings, one(api.WarnForeignVolume, volume.Name, detail, hint)...)
@@ -140,36 +143,28 @@ func (w Write) foreignVolumes() (warnings []api.Warning) {
 	return warnings
 }
 
-// IsNameClash reports whether a job starts to use a volume that is named after its project, but belongs to another one. The volume
+// isNameClash reports whether a job starts to use a volume that is named after its project, but belongs to another one. The volume
 // db_data of shop has the same name as the volume data of shop_db.
-func IsNameClash(project string, job api.Job, volume api.VolumeCopy) bool {
+func isNameClash(project string, job api.Job, volume api.VolumeCopy) bool {
 	isOfOther := volume.Used && volume.Project != "" && volume.Project != project
 	isNamedAfterBoth := strings.HasPrefix(volume.Name, project+"_") && strings.HasPrefix(volume.Name, volume.Project+"_")
 	return isOfOther && isNamedAfterBoth && job.DeclaresVolume(volume.Name) && !slices.Contains(volume.Jobs, job.Name)
 }
 
+// networkVolume warns if a job for which [mayRunTwice] is true writes to a network volume, such as NFS.
 func (w Write) networkVolume() []api.Warning {
 	next := w.Next.Spec
-	isNewRisk := w.setsMounts() || !MayRunTwice(*w.oldSpec())
-	if w.Next.Removed || !MayRunTwice(next) || !isNewRisk {
+	isNewRisk := w.setsMounts() || !mayRunTwice(*w.oldSpec())
+	if w.Next.Removed || !mayRunTwice(next) || !isNewRisk {
 		return nil
 	}
-	return NetworkVolume(next, w.mountedVolumes())
-}
 
-// MayRunTwice reports whether the job is a service whose only task writes to a volume, and is replaced while its node is unreachable.
-func MayRunTwice(job api.Job) bool {
-	_, isServer := sharing.DatabaseOf(job) // which is frozen on a network volume
-	return job.Type == api.ServiceJob && job.Replicas == 1 && !job.Frozen() && !isServer && len(job.WrittenVolumes()) > 0
-}
-
-// NetworkVolume warns if a job for which [MayRunTwice] is true writes to a network volume, such as NFS.
-func NetworkVolume(job api.Job, entries []api.VolumeCopy) []api.Warning {
-	for _, mount := range job.WrittenVolumes() {
+	entries := w.mountedVolumes()
+	for _, mount := range next.WrittenVolumes() {
 		shared := slices.ContainsFunc(entries, func(v api.VolumeCopy) bool { return v.Name == mount.For(0).Source && v.Shared })
-		if mount.Anywhere() || shared && !job.StaysOnNode(mount.Source) {
+		if mount.Anywhere() || shared && !next.StaysOnNode(mount.Source) {
 			detail := fmt.Sprintf("job %s writes to the network volume %s. If a task's node becomes unreachable, "+
-				"the task and its replacement may write to the same files", job.Name, mount.Source)
+				"the task and its replacement may write to the same files", next.Name, mount.Source)
 			const hint = "to prevent this (required for databases), use --on-partition freeze (x-orch-on-partition in a Compose file)"
 			return one(api.WarnNetworkVolume, mount.Source, detail, hint)
 		}
@@ -177,7 +172,13 @@ func NetworkVolume(job api.Job, entries []api.VolumeCopy) []api.Warning {
 	return nil
 }
 
-// blockedStep warns of a pre_start step that its node will refuse to start.
+// mayRunTwice reports whether the job is a service whose only task writes to a volume, and is replaced while its node is unreachable.
+func mayRunTwice(job api.Job) bool {
+	_, isServer := sharing.DatabaseOf(job) // which is frozen on a network volume
+	return job.Type == api.ServiceJob && job.Replicas == 1 && !job.Frozen() && !isServer && len(job.WrittenVolumes()) > 0
+}
+
+// blockedStep refuses a pre_start step that its node would refuse to start.
 func (w Write) blockedStep() []api.Warning {
 	if !w.Next.ShouldRun() || !world.IsPreStartStep(&w.Next.Spec) {
 		return nil

@@ -14,19 +14,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 )
 
+// replicasOnSameData warns if a write makes the tasks of a service share data.
 func (w Write) replicasOnSameData() []api.Warning {
 	if w.Next.Removed {
 		return nil
 	}
-	if w.Old == nil {
-		return OfReplicas(api.Job{}, w.Next.Spec)
-	}
-	return OfReplicas(w.Old.Spec, w.Next.Spec)
-}
 
-// OfReplicas warns if a change makes the tasks of a service share data. Old is zero for a new job.
-func OfReplicas(old, next api.Job) []api.Warning {
-	before, after := overlapOfReplicas(old), overlapOfReplicas(next)
+	next := w.Next.Spec
+	before, after := overlapOfReplicas(*w.oldSpec()), overlapOfReplicas(next)
 	if after.Data == "" || after.Database != "" || before.Data != "" {
 		return nil
 	}
