@@ -70,7 +70,7 @@
 // A command of orch compose has its flags after its name and its services, and is checked like the equivalent native command.
 //
 // $SRV is a directory that each machine has. In orch volume, $SRV/shop/data is the volume that stands for that directory. The
-// image or config "bad" fails to start, and the images "redis" and "pg" have a VOLUME. The command "sleep N" exits after N seconds.
+// image or config "bad" fails to start, and "redis", "pg" and "mongo" have a VOLUME. The command "sleep N" exits after N seconds.
 // So does "import N", which overwrites the logs in its mounts.
 //
 // A case is a script. All checks run after each step, and again when all faults have ended after the last:
@@ -126,7 +126,7 @@
 // Anonymous volumes and an image's VOLUMEs are also skipped:
 //
 //   - after their node was unreachable and after any partition. data_left is then required,
-//     unless a command names the job.
+//     unless a command names the job. A database server must not start elsewhere even then.
 //   - after --without-data
 //   - after their task is removed, except for the anonymous volumes of task 0
 //   - on nodes that the task has left
