@@ -84,6 +84,9 @@ func tokensOf(dir *identity.Dir) ([]string, error) {
 	return tokens, err
 }
 
+// HasSeveralNodes reports whether the cluster had other members than the node that took the backup.
+func (b *Backup) HasSeveralNodes() bool { return countMembers(b.Records) > 1 }
+
 func countMembers(recs []gossip.Record) (n int) {
 	for _, r := range recs {
 		if strings.HasPrefix(r.Key, record.MemberPrefix) && !r.Removed {
