@@ -60,7 +60,7 @@ func (rq *Requests) Put(ctx context.Context, spec api.Job, o api.WriteOptions) (
 	}
 	var old *record.Job
 	rq.state.Read(func(c *core.Core) { old = c.Table.Job(spec.Name) })
-	w, err := rq.state.WriteJob(ctx, rq.withFound(ctx, change.Replace(spec.Spec(), o), spec))
+	w, err := rq.state.WriteJob(ctx, rq.withFound(ctx, change.Replace(spec, o), spec))
 	if err != nil {
 		return w, err
 	}
@@ -97,7 +97,7 @@ func (rq *Requests) beginPlan(ctx context.Context, spec api.Job, create bool, o 
 		return api.Job{}, nil, err
 	}
 	o.Key = "" // a plan writes nothing, so it cannot have been executed before
-	ch := change.Replace(spec.Spec(), o)
+	ch := change.Replace(spec, o)
 	if create {
 		ch = change.Create(spec.Spec(), o)
 	}
