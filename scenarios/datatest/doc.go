@@ -220,6 +220,7 @@
 //   - year_ledger, year_consent: what each volume and directory has, and what a person has asked for or accepted
 //   - year_undo: the mistakes that end one year in 5 (-mistakes-every), and that each deletion can be undone
 //   - year_once: that one-time services and migrations run only when they may
+//   - year_replace: exports, imports and restores in place
 //   - year_storage_draw: the draws of anonymous volumes, VOLUMEs, profiles, one-time services and rollbacks
 //   - year_past, year_past_draw: the steps and draws of outside data and containers, permissions, engine faults and joins
 //   - year_outside, year_alerts: checks of what orch did not create, and of the alerts about data that a task lacks
