@@ -80,7 +80,8 @@ func (m *Manager) CheckHold(name string, users map[string]string, now time.Time)
 	slots := m.slotsUsing(name, users)
 	for _, move := range m.migrations {
 		if move.flow != nil && overlaps(move.VolumeGroup, name, slots) {
-			return api.Errorf(api.VolumeInUse, "%s", reason.New(reason.MoveBlocksSwap, name)).WithHint("try again when the move has finished")
+			return api.Errorf(api.VolumeInUse, "%s", reason.New(reason.MoveBlocksSwap, name)).
+				WithHint("try again when the move has finished")
 		}
 	}
 	return nil

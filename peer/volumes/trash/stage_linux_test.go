@@ -44,7 +44,8 @@ func TestCrashInAReplacement(t *testing.T) {
 					}
 					inVolume, _ := os.ReadFile(filepath.Join(files.Dir, "rows"))
 					if string(inVolume) != tt.wantInVolume || string(inTrash) != tt.wantInTrash {
-						n.t.Errorf("got %q in the volume and %q in the trash, want %q and %q", inVolume, inTrash, tt.wantInVolume, tt.wantInTrash)
+						n.t.Errorf("got %q in the volume and %q in the trash, want %q and %q",
+							inVolume, inTrash, tt.wantInVolume, tt.wantInTrash)
 					}
 					if timeline, err := ancestry.LoadTimeline(volume); !timeline.Has(snapshot) {
 						n.t.Errorf("got the timeline %v (%v), want it to have the snapshot of the copies", timeline, err)
@@ -55,7 +56,9 @@ func TestCrashInAReplacement(t *testing.T) {
 
 				bin := n.open()
 				err = bin.Stage(Entry{Name: Name("db", "engine", time.Now()), Volume: "db"}, files,
-					func(root *os.Root) error { return errors.Join(root.WriteFile("rows", []byte("new"), 0o600), crashAt("fill")) },
+					func(root *os.Root) error {
+						return errors.Join(root.WriteFile("rows", []byte("new"), 0o600), crashAt("fill"))
+					},
 					func(entry *Entry) error {
 						if err := crashAt("install"); err != nil {
 							return err
