@@ -51,21 +51,23 @@ func TestMoveInAnOutageNeedsTheDataOrTheFlag(t *testing.T) {
 
 func TestMoveWaitsIfTheSnapshotsDoNotFit(t *testing.T) {
 	for _, command := range []string{"move db.0 n1 -d", "node drain n0 -d"} {
-		withAnonymous(t, func(_ *testing.T, r anonymousRig) {
-			r.shrinkDisk(1)(15)
-			r.runWithCopy()
-			r.write(0, "app", "second")
-			r.wantCopies("app", "n1")
-			r.must("move db.0 n1 --dry-run", "waits while node n1 cannot save the snapshots of volume app")
+		t.Run(command, func(t *testing.T) {
+			withAnonymous(t, func(_ *testing.T, r anonymousRig) {
+				r.shrinkDisk(1)(15)
+				r.runWithCopy()
+				r.write(0, "app", "second")
+				r.wantCopies("app", "n1")
+				r.must("move db.0 n1 --dry-run", "waits while node n1 cannot save the snapshots of volume app")
 
-			r.must("node cordon n2")
-			r.must(command)
-			r.wantAlert(api.AlertMoveStuck, "cannot save the snapshots of volume app")
-			r.wantRunsWith(0, "second")
+				r.must("node cordon n2")
+				r.must(command)
+				r.wantAlert(api.AlertMoveStuck, "cannot save the snapshots of volume app")
+				r.wantRunsWith(0, "second")
 
-			r.must("move db.0 n1", "snapshots of volume app")
-			r.wantRunsWith(1, "second")
-			r.wantDeleted(0)
+				r.must("move db.0 n1", "snapshots of volume app")
+				r.wantRunsWith(1, "second")
+				r.wantDeleted(0)
+			})
 		})
 	}
 }

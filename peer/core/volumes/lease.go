@@ -156,9 +156,14 @@ func (m *Manager) allWritersFenced(volume string) bool {
 		return true
 	}
 
+	// A task that waits for a user's choice is always busy with its check, and gets its lease only after that.
+	isStartingOrStopping := func(key record.SlotKey) bool {
+		task := m.index.Slot(key)
+		return m.host.Busy(key) && (task == nil || !task.AwaitsOverride())
+	}
 	slots := m.index.SlotsMounting(volume)
-	if slices.ContainsFunc(slots, m.host.Busy) {
-		return false // a container is starting or stopping
+	if slices.ContainsFunc(slots, isStartingOrStopping) {
+		return false
 	}
 
 	for _, container := range m.host.Listing().Containers {
