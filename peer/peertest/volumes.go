@@ -186,7 +186,7 @@ func (e *VolumeEngine) MakeVolume(ctx context.Context, v api.Volume, made int64)
 	e.mu.Lock()
 	has, ok := e.volumes[v.Source]
 	if !ok {
-		has = runtime.Volume{Made: made, Driver: v.Driver, Options: v.Options}
+		has = runtime.Volume{Made: made, Shared: v.Anywhere(), Driver: v.Driver, Options: v.Options}
 		e.volumes[v.Source] = has
 	}
 	e.mu.Unlock()
