@@ -42,7 +42,7 @@ type Volume struct {
 	// Data specifies where a named volume's data is stored, if this cannot be inferred from the driver and options: "network" if every node
 	// can mount it, or "node" if it is local to the node that created the volume.
 	Data string `json:"data,omitempty"`
-	// External marks a named volume that the job does not own. The volume is not removed by orch rm --volumes.
+	// External marks a named volume that the job does not own. Tasks wait until it exists, and orch rm --volumes does not remove it.
 	External bool `json:"external,omitempty"`
 }
 
