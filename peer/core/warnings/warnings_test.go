@@ -100,6 +100,11 @@ var writeCases = map[string]writeCase{
 		request: `put db {"volumes":[{"type":"volume","source":"dtaa","target":"/data"}]}`,
 		want:    api.WarnDataLeft, detail: "db.0 no longer uses volume data, which stays on node n1",
 	},
+	"another mount beside a barred one": {
+		prepare: movedVolume,
+		setup:   []string{"put app {" + inShop + "," + onN1 + "," + onDirectory + "}"},
+		request: `put app {"volumes":[{"type":"bind","source":"/srv/app","target":"/data"},{"type":"bind","source":"/srv/b","target":"/b"}]}`,
+	},
 	"replica of a database, which waits": {
 		setup: []string{"put pg {" + postgres + "}"}, request: `put pg {"replicas":2}`,
 	},
