@@ -336,7 +336,7 @@ func failHandover(t *testing.T, prepare func(*cluster) files, extra ...api.Volum
 			if got := c.filesOn(holder, volume); len(got) > 0 {
 				c.fail("got %v in the volume on %s, want it empty while it is a copy", got, holder)
 			}
-			return c.writer() == primary || strings.HasPrefix(c.task().Reason, "waiting because the copy on")
+			return c.writer() == primary || c.task().State == api.Starting
 		})
 
 		primary.RepairEngine()
