@@ -170,7 +170,7 @@ func (c *cluster) update(name, copies string) error {
 	if j.Copies > 0 {
 		j.CopyEvery, j.FailoverAfter = api.Duration(copyEvery), api.Duration(failoverAfter)
 	}
-	if _, err = c.service().Put(c.t.Context(), j, api.WriteOptions{}); err == nil && j.Copies < before {
+	if _, err = c.service().Put(c.t.Context(), j, api.WriteOptions{ExplicitCopies: true}); err == nil && j.Copies < before {
 		c.model.fewer = true
 	} else if err == nil && j.Copies > before && c.model.fewer { // a replica may be dropped and made anew before the next check
 		c.model.remade = time.Now()
