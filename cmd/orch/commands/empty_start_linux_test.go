@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/gossip"
@@ -52,7 +51,7 @@ func TestMoveInAnOutageNeedsTheDataOrTheFlag(t *testing.T) {
 func TestMoveWaitsIfTheSnapshotsDoNotFit(t *testing.T) {
 	for _, command := range []string{"move db.0 n1 -d", "node drain n0 -d"} {
 		t.Run(command, func(t *testing.T) {
-			withAnonymous(t, func(_ *testing.T, r anonymousRig) {
+			withVolumes(t, func(t *testing.T, r *volumeRig) {
 				r.shrinkDisk(1)(15)
 				r.runWithCopy()
 				r.write(0, "app", "second")
@@ -61,7 +60,10 @@ func TestMoveWaitsIfTheSnapshotsDoNotFit(t *testing.T) {
 
 				r.must("node cordon n2")
 				r.must(command)
-				r.wantAlert(api.AlertMoveStuck, "cannot save the snapshots of volume app")
+				r.Pass(time.Minute)
+				if got := r.must("ps --no-trunc db").Out; !strings.Contains(got, "cannot save the snapshots of volume app") {
+					t.Errorf("got\n%swant the reason for which the move waits", got)
+				}
 				r.wantRunsWith(0, "second")
 
 				r.must("move db.0 n1", "snapshots of volume app")
