@@ -88,7 +88,10 @@ func TestOnlyLifecycleKnowsJobTypes(t *testing.T) {
 			got[path] = true
 		}
 	})
-	if want := map[string]bool{"../core/record/lifecycle.go": true}; !maps.Equal(got, want) {
+
+	// Package record imports package sharing, which therefore cannot ask it.
+	want := map[string]bool{"../core/record/lifecycle.go": true, "../core/sharing/databases.go": true}
+	if !maps.Equal(got, want) {
 		t.Errorf("the files that name a type of job are %v, want %v", got, want)
 	}
 }

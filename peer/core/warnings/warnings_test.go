@@ -302,7 +302,7 @@ func (c cluster) parse(request string) change.Change {
 	}
 	var next api.Job
 	testkit.Must(c.T, json.Unmarshal(c.encode(fields), &next))
-	return change.Replace(next.Spec(), api.WriteOptions{})
+	return change.Replace(next.Spec(), api.WriteOptions{ExplicitCopies: true})
 }
 
 func (c cluster) encode(value any) []byte {
