@@ -263,6 +263,38 @@ func TestDatabaseServerOnNetworkVolumeIsFrozen(t *testing.T) {
 	}
 }
 
+func TestMinorityDoesNotRemoveTheNodeOfAFrozenDatabase(t *testing.T) {
+	for name, mount := range map[string]api.Volume{
+		"NFS":      {Options: map[string]string{"type": "nfs", "o": "addr=nas", "device": ":/db"}},
+		"declared": {Data: api.DataOnNetwork},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withVolumes(t, func(t *testing.T, r *volumeRig) {
+				mount.Type, mount.Source, mount.Target = "volume", "app", "/var/lib/postgresql/data"
+				job := api.NewJob()
+				job.Name, job.Image, job.Volumes = "pg", "postgres:17", []api.Volume{mount}
+
+				r.must("node cordon n0")
+				r.must("node cordon n2")
+				_, err := r.Nodes[0].Agent.Submit(t.Context(), job, api.WriteOptions{})
+				testkit.Must(t, err)
+				r.wantRunning("pg.0@n1")
+				r.must("node resume n0")
+
+				r.Kill(r.Nodes[1])
+				r.Kill(r.Nodes[2])
+				r.Pass(2 * time.Minute)
+				r.must("ps pg --no-trunc", "removed with orch node rm")
+
+				_, err = r.Nodes[0].Agent.RemoveNode(t.Context(), "n1")
+				if got := api.CodeOf(err); got != api.SecondWriter {
+					t.Errorf("got %v, want %s", err, api.SecondWriter)
+				}
+			})
+		})
+	}
+}
+
 func TestReplicaOfDatabaseDoesNotBlockFailover(t *testing.T) {
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.must("volume create app --node n0")

@@ -85,14 +85,15 @@ func Task(spec *api.Job, slot int) api.Job {
 // Written returns the volumes and directories to which a job writes persistent data.
 func Written(spec api.Job) (mounts []api.Volume) {
 	for _, mount := range spec.Volumes {
-		if isWritten(spec, mount) {
+		if IsWritten(spec, mount) {
 			mounts = append(mounts, mount)
 		}
 	}
 	return mounts
 }
 
-func isWritten(spec api.Job, mount api.Volume) bool {
+// IsWritten reports whether the job writes persistent data to one of its mounts.
+func IsWritten(spec api.Job, mount api.Volume) bool {
 	return api.Job{Volumes: []api.Volume{mount}, Scratch: spec.Scratch}.Writes()
 }
 

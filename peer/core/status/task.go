@@ -145,6 +145,9 @@ func setLostReason(w *world.World, task *api.Task, job *record.Job, key record.S
 		setReason(task, why)
 		return
 	}
+	if whyWaiting == nil && w.IsFrozen(job, key.Slot) {
+		whyWaiting = reason.New(reason.StaysFrozen)
+	}
 	text := reason.Join("node "+task.NodeName+" failed", whyWaiting.String())
 	setReason(task, reason.FromText(text))
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/sharing"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -20,31 +21,34 @@ func RemovalWarnings(w *world.World, node api.NodeID) (warnings []api.Warning) {
 		return nil
 	}
 
-	for _, name := range slices.Sorted(maps.Keys(w.Index.Volumes)) {
-		if other := otherWriterOf(w, name, node); other != "" {
-			warnings = append(warnings, api.Warning{
-				Code:    api.WarnSecondWriter,
-				Subject: name,
-				Detail:  reason.New(reason.RemovalForks, name, w.NameOf(other)).String(),
-				Hint:    reason.New(reason.RemovalForksHint).String(),
-			})
+	otherWriters := map[string]api.NodeID{}
+	for name := range w.Index.Volumes {
+		if other := otherWriterOf(w, name); other != "" {
+			otherWriters[name] = other
 		}
+	}
+	for _, job := range w.Index.SortedJobs() {
+		for _, source := range frozenStorage(w, job, node) {
+			otherWriters[source] = node
+		}
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(otherWriters)) {
+		warnings = append(warnings, api.Warning{
+			Code:    api.WarnSecondWriter,
+			Subject: name,
+			Detail:  reason.New(reason.RemovalForks, name, w.NameOf(otherWriters[name])).String(),
+			Hint:    reason.New(reason.RemovalForksHint).String(),
+		})
 	}
 	return warnings
 }
 
-// otherWriterOf returns an unreachable node that may write to the volume while a reachable node does, once the given node is
-// removed. It returns "" if there is none.
-func otherWriterOf(w *world.World, name string, removed api.NodeID) api.NodeID {
-	slots := w.Index.SlotsMounting(name)
+// otherWriterOf returns an unreachable node that may write to a replicated volume while a reachable node does, once this side has a
+// majority through removals. It returns "" if there is none.
+func otherWriterOf(w *world.World, name string) api.NodeID {
 	primary := w.PrimaryOf(name)
-	if primary == nil {
-		if isShared(w.Volumes(name)) && slices.ContainsFunc(slots, func(key record.SlotKey) bool { return isFrozenOn(w, key, name, removed) }) {
-			return removed
-		}
-		return ""
-	}
-	if primary.Quorum == nil || len(slots) == 0 {
+	if primary == nil || primary.Quorum == nil || len(w.Index.SlotsMounting(name)) == 0 {
 		return "" // no node takes over by itself
 	}
 
@@ -63,15 +67,26 @@ func otherWriterOf(w *world.World, name string, removed api.NodeID) api.NodeID {
 	return ""
 }
 
-func isShared(records []*record.Volume) bool {
-	return slices.ContainsFunc(records, func(volume *record.Volume) bool { return volume.OnNetworkStorage })
-}
-
-// isFrozenOn reports whether the slot's task may write to the volume on the node, and is not replaced as long as that is a member.
-func isFrozenOn(w *world.World, key record.SlotKey, volume string, node api.NodeID) bool {
-	task := w.Index.Slot(key)
-	if task == nil || task.Owner() != node || task.State.Final() {
-		return false
+// frozenStorage lists the network volumes and directories to which the job's frozen tasks may write on the node. It reads the job's
+// mounts, because a volume that is declared as network storage need not have a record.
+func frozenStorage(w *world.World, job *record.Job, node api.NodeID) (sources []string) {
+	if !job.Spec.Writes() || job.Lifecycle().Global {
+		return nil
 	}
-	return slices.Contains(record.FencedVolumes(&w.Job(key.Job).Spec, key.Slot, w.Volumes), volume)
+
+	for slot := range w.Index.PossibleSlots(job) {
+		key := job.Slot(slot)
+		task := w.Index.Slot(key)
+		if task == nil || task.Owner() != node || task.State.Final() || !w.IsFrozen(job, slot) {
+			continue
+		}
+
+		for _, mount := range job.Spec.Volumes {
+			own := mount.For(slot)
+			if sharing.IsWritten(job.Spec, mount) && record.IsOnNetwork(&job.Spec, own, w.Volumes, w.Index.Pins[key.PinKey()]) {
+				sources = append(sources, own.Source)
+			}
+		}
+	}
+	return sources
 }
