@@ -69,7 +69,7 @@ func DatabaseOf(spec api.Job) (DataFiles, bool) {
 	}
 
 	files, found := serverFiles(spec)
-	return files, found && isWritten(spec, files.Mount)
+	return files, found && IsWritten(spec, files.Mount)
 }
 
 // DatabasePath returns the container path of the mount in which a well-known database server keeps its files, or "". Besides the
@@ -175,7 +175,7 @@ var (
 
 	// otherProgram matches the clients and tools of the servers, and other programs whose arguments may name a server.
 	otherProgram = regexp.MustCompile(`^(pg_\w+|psql|pgbench|pgbouncer|(create|drop|vacuum)db|(mysql|maria|mongo)[\w-]*|` +
-		`chown|echo|cd|ls|cp|mv|rm|mkdir|find|tar|rsync|restic|nc|ping|getent)$|(backup|dump|restore).*\.sh$`)
+		`chown|echo|cd|ls|cp|mv|rm|mkdir|find|tar|rsync|restic|nc|ping|getent)$|(backup|dump|restore|cron|vacuum).*\.sh$`)
 )
 
 // isStartedBy reports whether a command of a job of that type may start the server, as opposed to a client or a backup.
