@@ -36,6 +36,7 @@ services:
 		notes := []string{"web runs only on", "Tasks use a copy of"}
 		h.file(file, node, dir, 1, "")
 		h.want("deploy -o table", exit.Done, notes...)
+		h.wantMatch(`Tasks use a copy of \S*a.conf \(read-only\)\. To`)
 		h.wantMatch(`shop-migrate +one-shot +app:1 +0/1 .* complete`)
 		h.want("jobs -o csv", exit.Done, "shop-migrate,service,")
 
