@@ -61,6 +61,7 @@ const (
 const (
 	EventVolumeMoved    EventType = "volume.moved" // a volume is moving, tasks switch to another node's copy, or they stop waiting for it
 	EventVolumeRemoved  EventType = "volume.removed"
+	EventVolumeReplaced EventType = "volume.replaced"  // an import or a restore has replaced the data
 	EventVolumePurged   EventType = "volume.purged"    // deleted data could not be kept, or was purged ahead of schedule
 	EventVolumeSetAside EventType = "volume.set_aside" // data that would have been overwritten was saved under another name
 	EventVolumeHistory  EventType = "volume.history"   // older snapshots are deleted ahead of schedule
@@ -95,7 +96,7 @@ func EventTypes() []EventType {
 		EventNodeJoined, EventNodeReady, EventNodeDraining, EventNodeDrained, EventNodeRestarting, EventNodeFailed, EventNodeLeft,
 		EventNodeIsolated, EventNodeChanged, EventNodeSilent,
 		EventVolumeMoved, EventVolumeRemoved, EventVolumePurged, EventVolumeSetAside, EventVolumeHistory, EventVolumeDamaged,
-		EventSecretSet,
+		EventVolumeReplaced, EventSecretSet,
 		EventSecretRemoved, EventTokenCreated, EventTokenRemoved, EventReceiverSet, EventReceiverRemoved,
 		EventAddressAdded, EventAddressRemoved,
 		EventAlarmDriver, EventAlarmClock, EventAlarmSetAside, EventAlarmTable, EventAlarmService, EventAlarmClone, EventAlarmTableLost,

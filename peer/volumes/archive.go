@@ -125,7 +125,7 @@ func (m *Manager) serveArchive(ctx context.Context, req archiveRequest, in io.Re
 	log.Info("client is exporting a volume")
 	if err := m.exportHere(ctx, req, out); err != nil {
 		log.WithError(err).Warn("failed to export a volume")
-		return m.explainExportError(err)
+		return m.explainExportError(req, err)
 	}
 	return nil
 }
@@ -169,12 +169,15 @@ func (m *Manager) exportHere(ctx context.Context, req archiveRequest, archive io
 }
 
 // explainExportError gives a failed export its error code and hint.
-func (m *Manager) explainExportError(err error) error {
+func (m *Manager) explainExportError(req archiveRequest, err error) error {
 	const readDirectly = "a volume is read directly, without a pause or a copy, while its jobs are stopped"
 	failure := func(code api.Code) *api.Error { return api.Errorf(code, "node %s: %v", m.cfg.Name, err) }
 
+	lacksSpace := api.CodeOf(err) == api.NoSpace || disk.IsFull(err)
 	switch {
-	case api.CodeOf(err) == api.NoSpace || disk.IsFull(err):
+	case lacksSpace && !req.At.IsZero():
+		return failure(api.NoSpace).WithHint("free some disk space on that node, and try again")
+	case lacksSpace:
 		return failure(api.NoSpace).WithHint("free some disk space; %s", readDirectly)
 	case api.CodeOf(err) == api.VolumeInUse:
 		return failure(api.VolumeInUse).WithHint("%s", readDirectly)

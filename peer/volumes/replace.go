@@ -286,6 +286,10 @@ func (m *Manager) replaceData(ctx context.Context, data newData, files runtime.V
 		replaced, err = m.stopAndSwap(m.state.Ctx, entry, files)
 		return err
 	})
+	if replaced {
+		m.announce(name, api.EventVolumeReplaced, "its data was replaced; to find the former data, run: orch volume ls --deleted")
+	}
+
 	releaseErr := m.runFlow(func(c *core.Core, done func(error)) *flow.Flow { return c.Volumes.Release(name, replaced, done) })
 	if err := cmp.Or(swapErr, releaseErr); err != nil {
 		return err

@@ -17,11 +17,12 @@ type Meter struct {
 	drawing sync.WaitGroup
 }
 
-// StartMeter returns a Meter that keeps a line on out until Stop. It shows nothing unless redraw says that out is a terminal.
-func StartMeter(out io.Writer, redraw bool, label string) *Meter {
+// StartMeter returns a Meter that keeps a line on out until Stop. It shows nothing unless redraw says that out is a terminal, and
+// nothing before it has counted quietBytes.
+func StartMeter(out io.Writer, redraw bool, label string, quietBytes int64) *Meter {
 	m := &Meter{stop: make(chan struct{})}
 	if redraw {
-		m.drawing.Go(func() { m.draw(NewScreen(out, "meter"), label) })
+		m.drawing.Go(func() { m.draw(NewScreen(out, "meter"), label, quietBytes) })
 	}
 	return m
 }
@@ -39,11 +40,13 @@ func (m *Meter) Stop() {
 }
 
 // draw includes the time, which shows that the node is at work before the first byte and after the last.
-func (m *Meter) draw(screen *Screen, label string) {
+func (m *Meter) draw(screen *Screen, label string, quietBytes int64) {
 	defer screen.Show("meter", nil)
 	for start := time.Now(); ; {
 		elapsed := time.Since(start).Truncate(time.Second)
-		screen.Show("meter", []string{fmt.Sprintf("%s: %s in %s", label, api.Bytes(m.bytes.Load()), elapsed)})
+		if count := m.bytes.Load(); count >= quietBytes {
+			screen.Show("meter", []string{fmt.Sprintf("%s: %s in %s", label, api.Bytes(count), elapsed)})
+		}
 
 		select {
 		case <-m.stop:

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
@@ -41,12 +42,12 @@ a snapshot. The temporary copy needs as much free disk space as the volume uses,
 		}
 
 		return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
-			meter := progress.StartMeter(env.Stderr, console.CanRedraw(env, env.Stderr), "Exporting "+names[0])
+			meter := progress.StartMeter(env.Stderr, console.CanRedraw(env, env.Stderr), "Exporting "+names[0], quietBytes(env.Stdout))
 			err := c.ExportVolume(ctx, api.VolumeExport{Name: names[0], At: when}, io.MultiWriter(env.Stdout, meter))
 			meter.Stop()
 
 			if errors.Is(err, io.ErrUnexpectedEOF) {
-				err = fmt.Errorf("%w (a task may have started on the volume; its node's log has the reason)", err)
+				err = fmt.Errorf("%w (the node or its link has failed, or a task has started on the volume; see that node's log)", err)
 			}
 			if err != nil {
 				return fmt.Errorf("cannot export %.80q: %w", names[0], err)
@@ -55,6 +56,19 @@ a snapshot. The temporary copy needs as much free disk space as the volume uses,
 		})
 	}
 	return cmd
+}
+
+// quietBytes returns how much an export writes before it shows progress. The reader of a pipe may first ask a question, as an import or ssh
+// does, which the progress line would erase. It has its answer once more than the pipe's buffer has been written.
+func quietBytes(archive io.Writer) int64 {
+	file, isFile := archive.(*os.File)
+	if !isFile {
+		return 0
+	}
+	if info, err := file.Stat(); err != nil || info.Mode()&os.ModeNamedPipe == 0 {
+		return 0
+	}
+	return 2 << 20
 }
 
 func newVolumeImportCommand(env *console.Env) *cobra.Command {
@@ -93,15 +107,30 @@ func importVolume(ctx context.Context, env *console.Env, c console.Client, load 
 		}
 	}
 
-	meter := progress.StartMeter(env.Stderr, console.CanRedraw(env, env.Stderr), "Importing "+load.Name)
+	meter := progress.StartMeter(env.Stderr, console.CanRedraw(env, env.Stderr), "Importing "+load.Name, 0)
 	_, err = c.ImportVolume(ctx, load, io.TeeReader(env.Stdin, meter))
 	meter.Stop()
 	if err != nil {
-		return fmt.Errorf("cannot import %.80q: %w", load.Name, err)
+		return explainFill("import", load.Name, err)
 	}
 
 	_, err = fmt.Fprintln(env.Stdout, load.Name)
 	return err
+}
+
+// explainFill returns the error for a failed import or restore. Some errors do not mean that the volume is unchanged.
+func explainFill(verb, name string, err error) error {
+	switch {
+	case api.CodeOf(err) == api.CopyOutdated:
+		return err
+	case errors.Is(err, rest.ErrOutcomeUnknown):
+		return &exit.Fault{
+			Err:  fmt.Errorf("cannot tell whether the %s of %.80q has succeeded: %w", verb, name, err),
+			Code: exit.Code(err),
+			Hint: "the volume has either its former data or all of the new data; to check, run: orch events, or orch volume ls",
+		}
+	}
+	return fmt.Errorf("cannot %s %.80q: %w", verb, name, err)
 }
 
 // askToReplace reports whether the volume exists, and the user agrees to replace its data. It asks before the upload, which cannot be

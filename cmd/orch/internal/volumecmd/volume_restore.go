@@ -163,7 +163,7 @@ func restoreVolume(ctx context.Context, env *console.Env, c console.Client, v ap
 		entries, err = c.CreateVolume(ctx, v)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot restore %.80q: %w", v.From, err)
+		return explainFill("restore", v.From, err)
 	}
 
 	restored := entries[0]

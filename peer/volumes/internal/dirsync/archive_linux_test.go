@@ -78,7 +78,7 @@ func variedTree(t *testing.T) string {
 	))
 	_ = unix.Setxattr(dir, "user.a", []byte("top"), 0) // not every file system has them
 	_ = unix.Setxattr(filepath.Join(dir, "owned"), "user.a", []byte("\x00\n\xff"), 0)
-	_ = unix.Setxattr(filepath.Join(dir, "program"), "user.a", nil, 0)
+	_ = unix.Setxattr(filepath.Join(dir, "program"), "user.a=b%3D", nil, 0)
 	return dir
 }
 

@@ -52,7 +52,7 @@ func ReadArchive(r io.Reader, root *os.Root, reserve func(bytes int64) error) er
 		switch {
 		case err == nil:
 		case count == 0:
-			return badArchive("the input is empty, or is not a tar archive with at least one entry")
+			return badArchive("the input is empty, is not a tar archive, or has a compression other than gzip")
 		case errors.Is(err, io.EOF):
 			return errors.Join(checkPadding(input, u.buf), u.leaveTo(0))
 		default:
@@ -202,7 +202,7 @@ func entryOf(header *tar.Header) (Entry, error) {
 	xattrs := map[string][]byte{}
 	for key, value := range header.PAXRecords {
 		if name, ok := strings.CutPrefix(key, xattrPrefix); ok && isPortableXattr(name) {
-			xattrs[name] = []byte(value)
+			xattrs[xattrUnescaper.Replace(name)] = []byte(value)
 		}
 	}
 	if len(xattrs) == 0 {

@@ -10,6 +10,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -23,6 +24,12 @@ const (
 	minHole = 16 << 20
 	// maxExtents limits the sparse map of one file, since readers refuse large ones.
 	maxExtents = 16 << 10
+)
+
+// The key of a PAX record ends at the first equals sign, so GNU tar escapes it in the names of extended attributes.
+var (
+	xattrEscaper   = strings.NewReplacer("%", "%25", "=", "%3D")
+	xattrUnescaper = strings.NewReplacer("%25", "%", "%3D", "=")
 )
 
 // ErrChanged says that a tree has changed while [WriteArchive] was reading it.
@@ -100,7 +107,7 @@ func (a archiveWriter) addOpen(header *tar.Header, file *os.File, st fileStat) e
 		return fmt.Errorf("%s: %w", file.Name(), err)
 	}
 	for name, value := range xattrs {
-		header.PAXRecords[xattrPrefix+name] = string(value)
+		header.PAXRecords[xattrPrefix+xattrEscaper.Replace(name)] = string(value)
 	}
 
 	extents := extentsOf(file, st)
