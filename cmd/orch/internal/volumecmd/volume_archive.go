@@ -141,7 +141,7 @@ func askToReplace(ctx context.Context, env *console.Env, c console.Client, name 
 	}
 	terminal, err := os.Open("/dev/tty") // standard input is the archive
 	if err != nil {
-		return false, nil //nolint:nilerr // the process has no terminal
+		return false, nil // the process has no terminal
 	}
 	defer terminal.Close()
 
