@@ -22,6 +22,11 @@ const root = "../.."
 var announcedBreaks = []string{
 	`./api: AwaitsNetwork: value changed from "waits for the network of " to "waiting for the network of "`,
 	"./api: WriteOptions.Older: removed",
+	"put /v1/domain-settings does not take Orch-Format any more",
+	"put /v1/isolation does not take Orch-Format any more",
+	"put /v1/jobs/{name} does not take Orch-Format any more",
+	"put /v1/request-log-settings does not take Orch-Format any more",
+	"put /v1/secrets/{name} does not take Orch-Format any more",
 }
 
 // wantOnlyAnnounced fails for each break that is not announced.

@@ -43,7 +43,8 @@ func TestVolumeRestore(t *testing.T) {
 	} {
 		f := &clitest.Fake{}
 		got := clitest.Orch(f, "volume", "restore", "pgdata", "--at", at, "--as", "old", "--node", "n2")
-		if got.Out != "old\n" || !strings.Contains(got.Err, want.Format(time.RFC3339)+", on node n2") || got.Code != 0 || len(f.Created) != 1 {
+		note := want.Format(time.RFC3339) + " as volume old on node n2"
+		if got.Out != "old\n" || !strings.Contains(got.Err, note) || got.Code != 0 || len(f.Created) != 1 {
 			t.Fatalf("%s: got %s, asked for %+v", at, got.Text(), f.Created)
 		}
 		if v := f.Created[0]; v.Name != "old" || v.From != "pgdata" || v.Node != "n2" || !v.At.Equal(want) {
