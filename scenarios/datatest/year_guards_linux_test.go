@@ -30,7 +30,7 @@ func (d dice) withDomains(steps string) string {
 	const site = " --domain ${1}.lan,to=https://192.0.2.1"
 	const door = " --domain door.lan/${1},http,redirect=inside.lan"
 	const open = ",allow=all" // without it, a write after one with a rule is refused
-	domains := d.of("", site+open, site+",tls,header=Server:"+open, site+",allow=private",
+	domains := d.of("", site+open, site+",tls"+open+",header=Server:", site+",allow=private",
 		site+open+" --domain ${1}.lan/admin,to=http://192.0.2.2,strip,allow=10.0.0.0/8")
 	if domains != "" {
 		domains += d.of("", door+open, door+",auth=users", door+",auth=users")
