@@ -1,8 +1,8 @@
 module github.com/exitae337/orchestergo/client
 
-go 1.26.6
+go 1.27.0
 
-require github.com/oapi-codegen/runtime v1.8.0
+require github.com/oapi-codegen/runtime v1.11.1
 
 require (
 	github.com/apapsch/go-jsonmerge/v2 v2.0.0 // indirect

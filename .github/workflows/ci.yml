@@ -19,7 +19,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       - run: make check
       # With CI=true, a skipped test would fail. This job lacks root and the tools that some tests need, so the job "run" covers those.
@@ -38,7 +38,7 @@ jobs:
         with:
           # The newest patch has the security fixes. With go-version-file, setup-go would install the exact version in go.mod, and without
           # check-latest, whichever patch the runner has.
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       # Tests make namespaces, disks and Docker engines, which takes root.
       - run: sudo --preserve-env env "PATH=$PATH" bash .ci/run

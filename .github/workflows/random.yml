@@ -19,7 +19,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
       # A scheduled run tries new seeds. Any other run, such as that of a release, starts at the first seed.
       - run: sudo --preserve-env env "PATH=$PATH" bash .ci/run test-random "FIRST=$FIRST"

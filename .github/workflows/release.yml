@@ -29,7 +29,7 @@ jobs:
           fi
       - uses: actions/setup-go@v5
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true # the newest patch has the security fixes
           cache: false # what is published is built from the source alone
       # This step also fails if it cannot reach the database of advisories.

@@ -13,8 +13,6 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
-func init() { openapi3.SchemaErrorDetailsDisabled = true } // errors would have schemas in them, which may contain themselves
-
 // Document is an OpenAPI document.
 type Document struct{ *openapi3.T }
 
@@ -180,5 +178,5 @@ func Valid(s *openapi3.Schema, text []byte) error {
 	if err := dec.Decode(&v); err != nil {
 		return fmt.Errorf("not JSON: %w", err)
 	}
-	return s.VisitJSON(v)
+	return s.VisitJSON(v, openapi3.DisableSchemaErrorDetails()) // the details have schemas, which may contain themselves
 }

@@ -65,24 +65,23 @@ func TestBareNameAtEndOfEnvFile(t *testing.T) {
 	}
 }
 
-func TestResetWithoutEffect(t *testing.T) {
-	for environments, want := range map[string]bool{
-		"[DEBUG=1]; {DEBUG: !reset null}":            true,
-		"{DEBUG: 1}; {A: b}; {DEBUG: !reset null}":   true,
-		"{DEBUG: 1}; {DEBUG: !reset null}":           false,
-		"[DEBUG=1]; {DEBUG: !reset null}; [DEBUG=2]": false,
-		"[DEBUG=1]; !override {A: b}":                false,
+func TestResetRemovesAVariable(t *testing.T) {
+	for environments, want := range map[string]string{
+		"[DEBUG=1]; {DEBUG: !reset null}":            "",
+		"{DEBUG: 1}; {A: b}; {DEBUG: !reset null}":   "",
+		"{DEBUG: 1}; {DEBUG: !reset null}":           "",
+		"[DEBUG=1]; {DEBUG: !reset null}; [DEBUG=2]": "2",
+		"[DEBUG=1]; !override {A: b}":                "",
 	} {
-		dir := write(t, "web.env", "DEBUG=3\n")
+		dir := t.TempDir()
 		var source compose.Source
 		for i, environment := range strings.Split(environments, "; ") {
 			source.Files = append(source.Files, fmt.Sprint(i, ".yaml"))
-			put(t, filepath.Join(dir, source.Files[i]), webWith("env_file: web.env\n    environment: "+environment), 0o600)
+			put(t, filepath.Join(dir, source.Files[i]), webWith("environment: "+environment), 0o600)
 		}
 
-		got := fmt.Sprint(read(t, dir, source).Warnings)
-		if strings.Contains(got, ".yaml:5: !reset does not remove DEBUG") != want {
-			t.Errorf("%s: got %s, want a warning: %v", environments, got, want)
+		if got := read(t, dir, source).Services["web"].Environment.ToMapping()["DEBUG"]; got != want {
+			t.Errorf("%s: got DEBUG=%q, want %q", environments, got, want)
 		}
 	}
 }

@@ -93,7 +93,6 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 	p.Project, err = loadFiles(ctx, p, o, o.LoadProject)
 	if err == nil {
 		p.restoreNames(o.ConfigPaths)
-		p.warnOfResets()
 		err = p.resolve(ctx, s)
 	}
 	var hint error
@@ -201,7 +200,7 @@ func (p *Project) options(s Source, more ...cli.ProjectOptionsFn) (*cli.ProjectO
 		cli.WithConfigFileEnv, cli.WithDefaultConfigPath,
 		cli.WithEnvFiles(s.EnvFiles...), withSizes, p.withDotEnv, // again, since the files may lie in another directory
 		cli.WithDefaultProfiles(s.Profiles...), cli.WithName(s.Project),
-		cli.WithLoadOptions(p.expansion.limitInterpolation, allowReplicaMounts, allowQuotedModes),
+		cli.WithLoadOptions(p.expansion.limitInterpolation, allowReplicaMounts),
 		p.withSizesOfOthers, cli.WithoutEnvironmentResolution, cli.WithoutLabelsResolution, // see readEnvFiles
 	}
 	return cli.NewProjectOptions(s.Files, slices.Concat(usual, more)...)

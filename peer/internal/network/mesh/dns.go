@@ -10,8 +10,7 @@ import (
 	"strings"
 	"time"
 
-	// Its author has frozen this version, and works on codeberg.org/miekg/dns. The present release of that needs Go 1.27, and
-	// it would add 1 MB to a program at its limit of size, since Serf needs this version too.
+	// Serf needs this module too, so its successor, codeberg.org/miekg/dns, would only add a second DNS library to the binary.
 	"github.com/miekg/dns"
 
 	"github.com/exitae337/orchestergo/api"
