@@ -2,14 +2,13 @@ package yamltext
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-)
 
-// lineOfError matches each place in an error of the YAML parser: that of the construct around the fault, and then that of the fault.
-var lineOfError = regexp.MustCompile(`line (\d+)`)
+	"go.yaml.in/yaml/v4"
+)
 
 // A slip is something that people have in a line, and that YAML cannot parse.
 type slip struct {
@@ -48,10 +47,10 @@ var (
 	}
 )
 
-// misplacedText matches the parser's errors about text that does not continue the lines above it. They count lines from 0.
-var misplacedText = regexp.MustCompile(`(?:line (\d+)[^:]*: )?did not find expected (?:key|'-' indicator|<document start>)$`)
+// misplacedText matches the parser's messages about text that does not continue the lines above it.
+var misplacedText = regexp.MustCompile(`^did not find expected (key|'-' indicator|<document start>)$`)
 
-// Explain replaces an error of the YAML parser with an [Error] if a line of text shows the cause.
+// Explain replaces an error of the YAML parser with an [Error], which names the cause if a line of text shows it.
 func Explain(text string, err error) error {
 	lines := strings.Split(strings.ReplaceAll(text, "\r\n", "\n"), "\n")
 	for _, s := range sureSlips {
@@ -59,12 +58,15 @@ func Explain(text string, err error) error {
 			return err
 		}
 	}
-	suspects := []int{1} // the parser names no line if it is the first
-	for _, m := range lineOfError.FindAllStringSubmatch(err.Error(), -1) {
-		n, _ := strconv.Atoi(m[1])
-		suspects = append(suspects, n+1, n) // for some faults, it counts from 0
+
+	fault, ok := errors.AsType[*yaml.LoadError](err)
+	if !ok {
+		return err
 	}
-	for _, n := range slices.Backward(suspects) {
+	line := max(fault.Mark.Line, 1) // a fault of the encoding has no line
+	start := fault.ContextMark.Line // of the construct around the fault, or 0
+
+	for _, n := range []int{line, start} {
 		for _, s := range likelySlips {
 			if n >= 1 && n <= len(lines) && s.line.MatchString(lines[n-1]) {
 				return &Error{Line: n, Text: s.advice}
@@ -72,9 +74,11 @@ func Explain(text string, err error) error {
 		}
 	}
 
-	if m := misplacedText.FindStringSubmatch(err.Error()); m != nil {
-		before, _ := strconv.Atoi(m[1])
-		return &Error{Line: before + 1, Text: "this line does not fit the lines above it; check its indentation and quotes"}
+	switch {
+	case misplacedText.MatchString(fault.Message):
+		return &Error{Line: line, Text: "this line does not fit the lines above it; check its indentation and quotes"}
+	case fault.ContextMsg != "" && start != line:
+		return &Error{Line: line, Text: fmt.Sprintf("%s %s on line %d", fault.Message, fault.ContextMsg, start)}
 	}
-	return errors.New(strings.ReplaceAll(err.Error(), "<unknown position>", "line 1"))
+	return &Error{Line: line, Text: fault.Message}
 }

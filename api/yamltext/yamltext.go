@@ -9,6 +9,7 @@ import (
 	"io"
 
 	"go.yaml.in/yaml/v4"
+	"go.yaml.in/yaml/v4/plugin/aliasdata"
 )
 
 // An Error is a fault in one line of a file.
@@ -25,12 +26,20 @@ func (e *Error) Unwrap() error { return e.Kind }
 // ErrTooLarge is the kind of an [Error] about aliases that expand to too much.
 var ErrTooLarge = errors.New("too large")
 
-// Documents returns the root of each document in content, up to the first error.
+// Documents returns the root of each document in content, up to the first error. An alias may refer to an earlier document.
 func Documents(content []byte) (roots []*yaml.Node, err error) {
-	decoder := yaml.NewDecoder(bytes.NewReader(content))
+	anchors, err := aliasdata.New(aliasdata.WithStream(true))
+	if err != nil {
+		return nil, err
+	}
+	loader, err := yaml.NewLoader(bytes.NewReader(content), yaml.WithPlugin(anchors))
+	if err != nil {
+		return nil, err
+	}
+
 	for {
 		var doc yaml.Node
-		err := decoder.Decode(&doc)
+		err := loader.Load(&doc)
 		if errors.Is(err, io.EOF) {
 			return roots, nil
 		}

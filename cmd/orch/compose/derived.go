@@ -80,7 +80,7 @@ func (p part) finishDerived() {
 		return
 	}
 	p.made.parent = d.parent
-	p.checkReferences()
+	p.checkNetworksDeclared()
 	if d.isStep() {
 		p.finishStep(d.parent)
 	} else {
@@ -88,14 +88,8 @@ func (p part) finishDerived() {
 	}
 }
 
-// checkReferences refuses volumes and networks that the files do not declare. Compose-go does that only for services.
-func (p part) checkReferences() {
-	for i, v := range p.Volumes {
-		_, declared := p.Project.Volumes[v.Source]
-		if v.Type == types.VolumeTypeVolume && v.Source != "" && !declared {
-			p.refuse(p.at("volumes", fmt.Sprint(i)), "undefined volume %s: add it to the top-level volumes", v.Source)
-		}
-	}
+// checkNetworksDeclared refuses networks that the files do not declare. Compose-go does that only for services.
+func (p part) checkNetworksDeclared() {
 	for _, name := range sorted(p.Networks) {
 		if _, declared := p.Project.Networks[name]; !declared {
 			p.refuse(p.at("networks", name), "undefined network %s: add it to the top-level networks", name)

@@ -26,11 +26,12 @@ var located = []*regexp.Regexp{
 	regexp.MustCompile(`^invalid interpolation format for ([^ ]+)\. (.+)$`),
 	regexp.MustCompile(`^'([^ ']+)' (.+)$`),
 	regexp.MustCompile(`^((?:services|volumes|networks|configs|secrets)\.[^ :]+): (.+)$`),
+	regexp.MustCompile(`^((?:services|jobs)\.[^ :]+) (refers to .+)$`),
 	regexp.MustCompile(`^(service "?[^ "]+"?) (.+)$`),
 }
 
-// misplaced matches an error in which compose-go has swapped the name of the service and the key.
-var misplaced = regexp.MustCompile(`^services\.([a-z.]+): (can't set container_name and) ([^ ]+) `)
+// dottedPath turns the spellings of a key in compose-go's errors into one with only dots, such as services.web.env_file.0.
+var dottedPath = strings.NewReplacer(`service "`, "services.", "service ", "services.", `"`, "", ".[]", "", ".[", ".", "[", ".", "]", "")
 
 const noSuchKey = "unknown key"
 
@@ -90,11 +91,10 @@ func (p *Project) explain(err error, names []string, env types.Mapping) error {
 
 // locate returns an error of compose-go with its place in the files, if that can be found.
 func (p *Project) locate(text string, env types.Mapping) string {
-	text = misplaced.ReplaceAllString(text, "services.$3: $2 $1 ")
 	path := p.item(text, env)
 	for _, l := range located {
 		if m := l.FindStringSubmatch(text); m != nil {
-			key := strings.NewReplacer(`service "`, "services.", "service ", "services.", `"`, "", "[", ".", "]", "").Replace(m[1])
+			key := dottedPath.Replace(m[1])
 			path = strings.Split(strings.TrimPrefix(key, "."), ".")
 			text = m[2]
 			break

@@ -81,7 +81,7 @@ func TestFaultsOfHooksAndJobs(t *testing.T) {
 	const daily = "triggers: {schedule: ['0 3 * * *']}\n    "
 	for content, want := range map[string]string{
 		web + "pre_stop: [{command: x, working_dir: srv}]":                      ":4: services.web.pre_stop.0.working_dir: ",
-		web + "pre_start:\n    - command: x\n    - {volumes: ['none:/a']}":      ":6: services.web.pre_start.1.volumes.0: undefined volume",
+		web + "pre_start:\n    - command: x\n    - {volumes: ['none:/a']}":      ":6: services.web.pre_start.1.volumes: refers to undefined volume",
 		web + "pre_start: [{command: x}]\n  web-pre-start: {image: app}":        "requires the name web-pre-start",
 		web + "pre_start: [{per_replica: true}]\n    deploy: {mode: global}":    "a global service",
 		job + "triggers: {schedule: [{cron: '0 3 * * *', concurrency: queue}]}": ":4: jobs.sync.triggers.schedule.0.concurrency: ignored",

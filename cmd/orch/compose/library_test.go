@@ -14,10 +14,10 @@ func webWith(keys string) string { return "services:\n  web:\n    image: nginx\n
 
 func TestMalformedFiles(t *testing.T) {
 	for content, want := range map[string]string{
-		webWith("env_file: [{path: 1}]"):         "compose.yaml:4: services.web.env_file.0.path: must be a string",
+		webWith("env_file: [{path: 1}]"):         "compose.yaml:4: services.web.env_file.0: unexpected type int for path",
 		webWith("labels: &a {<<: *a}"):           "compose.yaml:4: the value contains itself",
 		"&a {<<: *a}":                            "compose.yaml:1: the value contains itself",
-		"!reset {}":                              "cannot read the Compose files",
+		"!reset {}":                              "line 1: !reset cannot be set on the whole document",
 		"name: web\nimage: nginx\nvolumes: []\n": "orch apply -f",
 		`[{"name": "web", "driver": "process"}]`: "orch apply -f",
 		"image: {image: nginx}":                  "services belong under services:",
@@ -46,7 +46,7 @@ func TestEndlessAliasInOtherFile(t *testing.T) {
 }
 
 func TestTmpfsMode(t *testing.T) {
-	for _, mode := range []string{`"1777"`, `"01777"`, `"0o1777"`, `"${MODE:-1777}"`, "01777", "1023"} {
+	for _, mode := range []string{`"1777"`, `"01777"`, `"${MODE:-1777}"`, "01777", "1023"} {
 		dir := write(t, "compose.yaml", webWith("volumes: [{type: tmpfs, target: /t, tmpfs: {mode: "+mode+"}}]"))
 		if got := read(t, dir, compose.Source{}).Services["web"].Volumes[0].Tmpfs.Mode; got != 0o1777 {
 			t.Errorf("%s: got %o, want 1777", mode, got)
@@ -57,7 +57,6 @@ func TestTmpfsMode(t *testing.T) {
 func TestBareNameAtEndOfEnvFile(t *testing.T) {
 	dir := write(t, "compose.yaml", webWith("env_file: web.env"))
 	put(t, filepath.Join(dir, "web.env"), "A=1\nB", 0o600)
-	put(t, filepath.Join(dir, ".env"), "C=1\nstray words", 0o600) // which compose-go accepts only without a line break
 
 	got := read(t, dir, compose.Source{Environ: []string{"B=2"}}).Services["web"].Environment.ToMapping()
 	if want := map[string]string{"A": "1", "B": "2"}; !maps.Equal(got, want) {

@@ -79,7 +79,7 @@ func TestComposeFileInAPipe(t *testing.T) {
 	}
 
 	for content, want := range map[string]string{
-		"services: {web: {image: [web}}": "piped.yaml: yaml",
+		"services: {web: {image: [web}}": "piped.yaml:1: did not find",
 		strings.Repeat("#", 17<<20):      "piped.yaml is larger than the limit of 16 MiB",
 	} {
 		if _, err := loadPipe(t, content); !strings.Contains(fmt.Sprint(err), want) {

@@ -72,14 +72,6 @@ func (p *Project) readVariables(r io.Reader, name, format string, vars map[strin
 		f.content = []byte(decoded)
 	}
 
-	// compose-go takes a bare name without a final line break for the value of a variable without a name.
-	if parsed, _ := f.try(f.content); parsed[""] != "" {
-		ended := varFile{name, format, slices.Concat(f.content, []byte("\n"))}
-		if ended.readableAsIs() {
-			f = ended
-		}
-	}
-
 	before := len(p.Warnings)
 	err = p.expansion.parse(f, vars, lookup)
 	p.concealValues(f, before)
