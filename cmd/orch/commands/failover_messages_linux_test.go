@@ -22,7 +22,7 @@ func TestMessagesOfAFailoverToTheOnlyCopy(t *testing.T) {
 
 		r.Crash(r.Nodes[0])
 		r.awaitTask("db", 1)
-		r.wantSays("events --since 1h --until 0s", "this copy is becoming the primary", "other copies")
+		r.wantSays("events --since 1h --until 0s", "volume app on n1 is now in use", "snapshots")
 	})
 }
 

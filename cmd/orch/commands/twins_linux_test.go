@@ -122,7 +122,7 @@ func TestReplicaOfDatabaseWaitsThroughFailedUpdates(t *testing.T) {
 		r.wantRunning("pg.0@n0")
 		r.wantNewAttempt("update pg -e A=1")
 
-		r.run("update pg --image postgres:0")
+		r.run("update pg --image postgres:0 --update-failure-action rollback")
 		r.Pass(time.Minute)
 		r.wantRunning("pg.0@n0")
 		if job, err := r.Nodes[2].Agent.Job(t.Context(), "pg"); job.Image != "postgres:17" {
@@ -284,7 +284,8 @@ func TestMinorityDoesNotRemoveTheNodeOfAFrozenDatabase(t *testing.T) {
 				r.Kill(r.Nodes[1])
 				r.Kill(r.Nodes[2])
 				r.Pass(2 * time.Minute)
-				r.must("ps pg --no-trunc", "removed with orch node rm")
+				r.run = func(line string) clitest.Result { return runOn(t, r.Nodes[0].Agent.ServeAPI(), line) }
+				r.wantSays("ps pg --no-trunc", "removed with orch node rm", "n2")
 
 				_, err = r.Nodes[0].Agent.RemoveNode(t.Context(), "n1")
 				if got := api.CodeOf(err); got != api.SecondWriter {

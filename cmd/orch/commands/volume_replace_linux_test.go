@@ -92,7 +92,7 @@ func TestRestoreInPlace(t *testing.T) {
 		runOnTerminal(t, clientOf(t, r.Nodes[2]), restore, "y\n").Want(t, exit.Done, "Restored the snapshot", "on node n0")
 		r.wantRows(0, "app", "first")
 		r.wantInTrash(0, "[wrong]")
-		r.must("events", "volume app on n0: its data was replaced")
+		r.wantSays("events", "volume app on n0: its data was replaced", "task.failed")
 		if got := r.must("volume history app -o name").Out; !strings.Contains(got, history[len(history)-1]) {
 			t.Errorf("got the snapshots\n%swant the oldest of %q among them", got, history)
 		}

@@ -128,7 +128,7 @@ func TestUndoAfterANewDeploy(t *testing.T) {
 
 		r.must(compose+"up -d", "Volume shop_data is new", name)
 		r.write(0, "shop_data", "empty")
-		r.run(restoreLine.FindStringSubmatch(first.Err)[2]).Want(t, exit.Refused, "--as shop_data-", "restore "+name+" again")
+		r.run(restoreLine.FindStringSubmatch(first.Err)[2]).Want(t, exit.Refused, "already exists", "--yes", "under another name")
 		r.run("volume restore shop_data --as old").Want(t, exit.NotFound, "orch volume ls --deleted")
 		r.must(compose+"down -v", "an earlier volume named shop_data is also kept, as "+name)
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"slices"
 	"time"
@@ -99,14 +98,14 @@ func (p dispatcher) askOtherVersion(r *http.Request, from *route, notFound *http
 	resp := x.tryBriefly(r, to, others)
 	if resp == nil || !replacesNotFound(resp.StatusCode, hasSession) {
 		if resp != nil {
-			discard(resp)
+			_ = resp.Body.Close()
 		}
 		x.release()
 		x.lastTask, x.use = firstTask, firstUse
 		return notFound
 	}
 
-	discard(notFound)
+	_ = notFound.Body.Close()
 	firstUse.End()
 	if hasSession {
 		x.keepsTask = true
@@ -145,13 +144,4 @@ func replacesNotFound(status int, hasSession bool) bool {
 		return status/100 == 2 || status == http.StatusNotModified
 	}
 	return status != http.StatusNotFound && status < http.StatusInternalServerError
-}
-
-// discard closes a response that the client does not get. It first reads a body that arrives at once, so that the connection is reused.
-func discard(resp *http.Response) {
-	giveUp := time.AfterFunc(headerDelay, func() { _ = resp.Body.Close() })
-	_, _ = io.Copy(io.Discard, resp.Body) // after an error, the connection is closed
-	if giveUp.Stop() {
-		_ = resp.Body.Close()
-	}
 }
