@@ -22,7 +22,7 @@ func (c *Compressor) Compress(step Step) Step {
 	}
 
 	buf := c.buffer(s2.MaxEncodedLen(size))
-	compressed := s2.Encode(buf, step.Data)
+	compressed := s2.Encode(buf, step.Data) //nolint:staticcheck // S2 is the format that other nodes expect
 	savedBytes := size - len(compressed)
 	if savedBytes > size/8 {
 		step.Packed = size // the original size
