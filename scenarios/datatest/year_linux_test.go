@@ -36,7 +36,6 @@ var rules = map[string]planted.Bug{
 	"gate":              planted.SkipsGate,
 	"failover-outranks": planted.YieldsToOldPrimary,
 	"failover-fits":     planted.PromotesUnfit,
-	"move-by-volume":    planted.MovesAllOrNothing,
 	"idle-volumes":      planted.ForgetsIdleVolumes,
 	"anonymous":         planted.ForgetsAnonymous,
 	"directory-lease":   planted.DirectoryNeedsNoLease,

@@ -33,10 +33,6 @@ func TestYearFailsWithoutEachDataRule(t *testing.T) {
 			y.do("orch run --name b -p 5003:80 --constraint node.hostname==%s b:1", y.copiesOf("va")[0])
 			y.play("crash m1\nwait 90s")
 		}},
-		"move-by-volume": {checkNewest, func(y *year) {
-			y.apart("")
-			y.do("orch move a.0 m2")
-		}},
 		"idle-volumes": {checkEmpty, plays(`
 			orch run --name a -v va:/va --constraint node.hostname==m1 a:1
 			orch stop a

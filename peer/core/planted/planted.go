@@ -112,7 +112,6 @@ const (
 	MigratesHalf       // hands volumes over although not all of their data has arrived
 	MigratesToLeaver   // hands volumes over to a node that leaves the cluster
 	LeavesEarly        // leaves the cluster without waiting for volumes that are on their way to it
-	MovesAllOrNothing  // a move sends no volume if its target has one of them
 	PrefersTargetData  // a move switches a running task to the volume of the same name on its target
 	HidesLeftVolumes   // does not record the anonymous volumes that a repair leaves behind
 	ReadsOldDirectory  // lets a task read a host directory after its writer has moved away

@@ -17,23 +17,21 @@ import (
 )
 
 func TestMoveSendsWhatTheTargetLacks(t *testing.T) {
-	for bug, want := range map[planted.Bug][]string{planted.None: {"data"}, planted.MovesAllOrNothing: nil} {
-		c := nodetest.NewPrimary(t, 0, func(j *api.Job) {
-			j.Volumes = append(j.Volumes, api.Volume{Type: "volume", Source: "logs", Target: "/logs"})
-		})
-		c.Plant(core.Faults{Bug: bug})
-		k := c.Table.Job("db").Slot(0)
-		logs := record.Volume{
-			Node: nodetest.ID("n2"), Priority: 1, Key: record.VolumeKey{Name: "logs", Engine: "engineofn2"},
-			Stamp: gossip.Stamp{Major: 1 << 50, Minor: 1, Writer: "w"},
-		}
-		r, err := logs.Record(c.Now)
-		testkit.Must(t, err)
-		c.Take(r)
-		w := c.World(c.Now)
-		if got := volumes.PlanMigration(w, k, nodetest.ID("n2")).Sent(); !slices.Equal(got, want) {
-			t.Errorf("bug %d: got %q sent, want %q", bug, got, want)
-		}
+	c := nodetest.NewPrimary(t, 0, func(j *api.Job) {
+		j.Volumes = append(j.Volumes, api.Volume{Type: "volume", Source: "logs", Target: "/logs"})
+	})
+	k := c.Table.Job("db").Slot(0)
+	logs := record.Volume{
+		Node: nodetest.ID("n2"), Priority: 1, Key: record.VolumeKey{Name: "logs", Engine: "engineofn2"},
+		Stamp: gossip.Stamp{Major: 1 << 50, Minor: 1, Writer: "w"},
+	}
+	r, err := logs.Record(c.Now)
+	testkit.Must(t, err)
+	c.Take(r)
+
+	got := volumes.PlanMigration(c.World(c.Now), k, nodetest.ID("n2")).Sent()
+	if want := []string{"data"}; !slices.Equal(got, want) {
+		t.Errorf("got %q sent, want %q", got, want)
 	}
 }
 
