@@ -74,12 +74,12 @@ func parseDomain(s string) (d Domain, err error) {
 		return d, errors.New("the name must not include a scheme: HTTPS is the default; for plain HTTP, use NAME,http")
 	}
 	rest = strings.TrimSpace(rest)
-	if at := strings.LastIndexByte(rest, ':'); at >= 0 {
-		port, err := strconv.ParseUint(rest[at+1:], 10, 16)
+	if before, digits, found := strings.CutLast(rest, ":"); found {
+		port, err := strconv.ParseUint(digits, 10, 16)
 		if err != nil || port == 0 {
 			return d, errors.New("the task port must come last and be from 1 to 65535: expected " + domainForm)
 		}
-		rest, d.Port = rest[:at], int(port)
+		rest, d.Port = before, int(port)
 	}
 	d.Name, d.Path = cutPath(rest)
 	if hasOptions {

@@ -340,12 +340,12 @@ var condition = regexp.MustCompile(`^(<=|>=|<|>|=) *(\S.*)$`)
 
 func parseExpectation(key, value string, measures []string) (Expectation, error) {
 	e := Expectation{Text: key + " " + value}
-	dot := strings.LastIndex(key, ".")
-	if dot < 0 || !slices.Contains(Figures, key[dot+1:]) {
+	measure, figure, found := strings.CutLast(key, ".")
+	if !found || !slices.Contains(Figures, figure) {
 		return e, fmt.Errorf("%.40q must be MEASURE.STATISTIC, such as repaired.p90 (valid statistics: %s)",
 			key, strings.Join(Figures, ", "))
 	}
-	e.Measure, e.Figure = key[:dot], key[dot+1:]
+	e.Measure, e.Figure = measure, figure
 	if !slices.Contains(measures, e.Measure) {
 		return e, fmt.Errorf("unknown measure %.40q (valid measures: %s)", e.Measure, strings.Join(measures, ", "))
 	}

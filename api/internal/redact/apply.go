@@ -161,10 +161,10 @@ func subjectOf(pointer any) subject {
 
 // subjectOfID parses the ID of a job, which is NAME-LIFE.
 func subjectOfID(id string) subject {
-	dash := strings.LastIndexByte(id, '-')
-	life, err := strconv.ParseInt(id[dash+1:], 10, 64)
-	if dash < 0 || err != nil {
+	job, digits, found := strings.CutLast(id, "-")
+	life, err := strconv.ParseInt(digits, 10, 64)
+	if !found || err != nil {
 		return subject{}
 	}
-	return subject{job: id[:dash], life: life}
+	return subject{job: job, life: life}
 }

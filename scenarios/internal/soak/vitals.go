@@ -91,12 +91,12 @@ func metricsOf(ctx context.Context, n *lab.Node) (map[string]float64, error) {
 	sums := map[string]float64{}
 	for lines := bufio.NewScanner(bytes.NewReader(text)); lines.Scan(); {
 		line := lines.Text()
-		at := strings.LastIndexByte(line, ' ')
-		if at < 0 || line[0] == '#' {
+		series, number, found := strings.CutLast(line, " ")
+		if !found || line[0] == '#' {
 			continue
 		}
-		name, _, _ := strings.Cut(line[:at], "{")
-		if value, err := strconv.ParseFloat(line[at+1:], 64); err == nil {
+		name, _, _ := strings.Cut(series, "{")
+		if value, err := strconv.ParseFloat(number, 64); err == nil {
 			sums[name] += value
 		}
 	}

@@ -91,8 +91,8 @@ func (p *project) deployed(service string) (api.Job, error) {
 // serviceOf returns the name of the service to which a job belongs. A step of pre_start belongs to the service that it precedes.
 func (p *project) serviceOf(job api.Job) string {
 	name := cmp.Or(job.Labels[api.LabelPreStartOf], job.Name)
-	if at := strings.LastIndex(name, "-run-"); at >= 0 && deploy.IsOneOff(job) {
-		name = name[:at]
+	if deploy.IsOneOff(job) {
+		name, _, _ = strings.CutLast(name, "-run-")
 	}
 	for service := range p.declared() {
 		if p.jobName(service) == name {

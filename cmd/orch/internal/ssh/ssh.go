@@ -32,8 +32,8 @@ func Parse(s string) (Target, error) {
 		return Target{}, fmt.Errorf("invalid SSH address %.200q: %s (expected USER@HOST or USER@HOST:PORT)", s, why)
 	}
 	rest := strings.TrimSuffix(strings.TrimPrefix(s, Scheme), "/")
-	if at := strings.LastIndex(rest, "@"); at >= 0 {
-		t.User, rest = rest[:at], rest[at+1:]
+	if user, address, found := strings.CutLast(rest, "@"); found {
+		t.User, rest = user, address
 		if strings.Contains(t.User, ":") { // the error must not repeat the password
 			return Target{}, errors.New("an SSH address must not contain a password; use a key, or let ssh prompt for the password")
 		}
@@ -43,8 +43,8 @@ func Parse(s string) (Target, error) {
 	}
 	t.Host = rest
 	if _, err := netip.ParseAddr(rest); err != nil && !strings.HasSuffix(rest, "]") {
-		if colon := strings.LastIndex(rest, ":"); colon >= 0 {
-			t.Host, t.Port = rest[:colon], rest[colon+1:]
+		if host, digits, found := strings.CutLast(rest, ":"); found {
+			t.Host, t.Port = host, digits
 			if port, err := strconv.ParseUint(t.Port, 10, 16); err != nil || port == 0 {
 				return fail("the port must be from 1 to 65535")
 			}
