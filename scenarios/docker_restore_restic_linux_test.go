@@ -95,10 +95,15 @@ func restoreSlowly(ctx context.Context, t *testing.T, m *machine, repo *reposito
 		t.Errorf("the manual goes on with %q, want the hint %q", rest, hint)
 	}
 	second := m.shell(ctx, rest)
+	var output strings.Builder
+	second.Stdout = &output
+	second.Stderr = &output
 	must(t, second.Start())
 	m.shows(ctx, "orch jobs", `(?m)^fetch .* running.*\npg .* stopped`)
 	open()
-	must(t, second.Wait())
+	if err := second.Wait(); err != nil {
+		t.Fatalf("%s: %v\n%s", rest, err, &output)
+	}
 }
 
 // resticImage is a line that makes the image restic/restic of the machine's own restic.
