@@ -85,7 +85,7 @@ func pasteAndRemove(ctx context.Context, t *testing.T, browser context.Context, 
 		const parse = Response.prototype.json;
 		Response.prototype.json = async function () {
 			const job = await parse.call(this);
-			job.plan?.data.push({ effect: "other", detail: "the newest data of /srv is on node n2" });
+			if (job.plan) (job.warnings ??= []).push({ code: "other_data", detail: "the newest data of /srv is on node n2" });
 			return job;
 		};
 	}`)
