@@ -120,12 +120,19 @@ func (c *config) load(s *session, cmd *cobra.Command, services []string) (*types
 
 // render returns p as a file that gives the same project again.
 func (c *config) render(p *types.Project) ([]byte, error) {
-	marshal := p.MarshalYAML
 	if c.format == "json" {
-		marshal = p.MarshalJSON
+		text, err := p.MarshalJSON()
+		return escapeDollars(text), err
 	}
-	text, err := marshal()
-	return bytes.ReplaceAll(text, []byte("$"), []byte("$$")), err
+	text, err := marshalYAML(p)
+	return escapeDollars(text), err
+}
+
+func escapeDollars(text []byte) []byte { return bytes.ReplaceAll(text, []byte("$"), []byte("$$")) }
+
+// marshalYAML does not fold long values, since people search the output with grep.
+func marshalYAML(model any) ([]byte, error) {
+	return yaml.Dump(model, yaml.WithV3Defaults(), yaml.WithIndent(2), yaml.WithLineWidth(-1))
 }
 
 // printUninterpolated does --no-interpolate.
@@ -145,21 +152,21 @@ func (c *config) printUninterpolated(s *session, cmd *cobra.Command) error {
 		return unreadable(err)
 	}
 
-	var text bytes.Buffer
+	var text []byte
 	switch {
 	case c.quiet:
 		return nil
 	case c.format == "json":
-		err = output.PrintJSON(&text, model)
+		var printed bytes.Buffer
+		err = output.PrintJSON(&printed, model)
+		text = printed.Bytes()
 	default:
-		encoder := yaml.NewEncoder(&text)
-		encoder.SetIndent(2)
-		err = encoder.Encode(model)
+		text, err = marshalYAML(model)
 	}
 	if err != nil {
 		return err
 	}
-	return c.write(s, text.Bytes())
+	return c.write(s, text)
 }
 
 // write writes text, with one newline at its end, to stdout or the file of --output.

@@ -339,6 +339,18 @@ func TestConfigReadsWhatItPrints(t *testing.T) {
 	}
 }
 
+func TestConfigKeepsLongValuesOnOneLine(t *testing.T) {
+	enterShop(t)
+	want := strings.Repeat("word ", 40) + "end"
+	testkit.Write(t, "compose.yaml", "services: {web: {image: app, environment: {TEXT: "+want+"}}}")
+
+	for _, line := range []string{"config", "config --no-interpolate"} {
+		if _, got, said := (call{line: line}).run(t); !strings.Contains(got, want) {
+			t.Errorf("%s: got\n%s%swant %q", line, got, said, want)
+		}
+	}
+}
+
 func TestCompletion(t *testing.T) {
 	enterShop(t)
 	for want, args := range map[string][]string{
