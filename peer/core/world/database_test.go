@@ -15,11 +15,12 @@ func TestAwaitedDatabase(t *testing.T) {
 		image, named, pgData string
 		command, scratch     []string
 		anonymous            []string
-		nodeUp               bool
+		nodeUp, givenUp      bool
 		want                 string
 	}{
 		"postgres":                   {image: "postgres:17", anonymous: []string{pgData}, want: pgData},
 		"its node is up":             {image: "postgres:17", anonymous: []string{pgData}, nodeUp: true},
+		"its transfer has failed":    {image: "postgres:17", anonymous: []string{pgData}, nodeUp: true, givenUp: true, want: pgData},
 		"postgres 18":                {image: "postgres:18", anonymous: []string{"/var/lib/postgresql"}, want: "/var/lib/postgresql"},
 		"a named volume further up":  {image: "postgres:17", named: "/var/lib/postgresql", anonymous: []string{pgData}, want: pgData},
 		"PGDATA below the VOLUME":    {image: "postgres:17", pgData: pgData + "/17", anonymous: []string{pgData}, want: pgData},
@@ -40,7 +41,7 @@ func TestAwaitedDatabase(t *testing.T) {
 			job.Spec.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: tt.named}}
 		}
 
-		set := &record.AnonymousSet{Node: "a", Incarnation: job.Incarnation()}
+		set := &record.AnonymousSet{Node: "a", Incarnation: job.Incarnation(), GivenUp: tt.givenUp}
 		for _, path := range tt.anonymous {
 			set.Volumes = append(set.Volumes, record.AnonymousVolume{Path: path, Name: "volume", DeclaredByImage: true})
 		}
