@@ -76,6 +76,20 @@ func TestJobs(t *testing.T) {
 	}
 }
 
+func TestStepMountsACopy(t *testing.T) {
+	dir := write(t, "compose.yaml", webWith("pre_start: [{command: x, volumes: ['data@copy:/data:ro']}]")+"volumes: {data: {}}\n")
+
+	var got []string
+	for _, job := range compose.Make(read(t, dir, compose.Source{})).Jobs() {
+		for _, mount := range job.Volumes {
+			got = append(got, job.Name+" "+mount.Type+" "+mount.Source)
+		}
+	}
+	if want := []string{"shop-web-pre-start copy shop_data"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestFaultsOfHooksAndJobs(t *testing.T) {
 	const web, job = "services:\n  web:\n    image: app\n    ", "jobs:\n  sync:\n    image: app\n    "
 	const daily = "triggers: {schedule: ['0 3 * * *']}\n    "

@@ -11,8 +11,8 @@ import (
 
 // This file works around faults of compose-go.
 
-// loadFiles calls load, a method of o, unless the variables of an included file cannot be read. It turns a panic into an error: compose-go
-// merges files before it checks their schema, and panics on many values of the wrong type. The schema then usually finds the value.
+// loadFiles calls load, a method of o, unless the variables of an included file cannot be read. It turns a panic into an error, since
+// compose-go merges files before it checks their schema, and so meets values of any type. The schema then usually finds the wrong one.
 func loadFiles[T any](ctx context.Context, p *Project, o *cli.ProjectOptions, load func(context.Context) (T, error)) (loaded T, err error) {
 	defer func() {
 		cause := recover()

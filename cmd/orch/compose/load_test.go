@@ -133,6 +133,8 @@ func TestErrorsSayWhere(t *testing.T) {
 			"compose.yaml:2: services.web: refers to undefined volume data"},
 		"a copy of none": {"services:\n  web:\n    image: x\n    volumes: ['data@copy:/data:ro']\n",
 			"compose.yaml:2: services.web: refers to undefined volume data"},
+		"a copy in a disabled service": {"services:\n  a: {image: x, profiles: [debug], volumes: ['data@copy:/data:ro']}\n" +
+			"  b: {image: x, volumes: ['none:/a']}\nvolumes: {data: {}}\n", "compose.yaml:3: services.b: refers to undefined volume none"},
 		"a fault beside it": {"services:\n  a: {image: x, volumes: ['data@copy:/data:ro']}\n  b: {image: x, networks: [back]}\nvolumes: {data: {}}\n", "compose.yaml:3: services.b: refers to undefined network back"},
 		"another profile": {"services:\n  a: {image: x, depends_on: [b]}\n  b: {image: x, profiles: [debug]}\n",
 			"compose.yaml:2: services.a: depends on b, which requires --profile debug"},

@@ -39,10 +39,18 @@ func allowReplicaMounts(o *loader.Options) {
 // resolveReplicaMounts turns each mount NAME@copy into one of NAME with the type typeReplica. If there are any, it runs the
 // consistency check of compose-go that the first loading has skipped.
 func (p *Project) resolveReplicaMounts(ctx context.Context) error {
+	var lists [][]types.ServiceVolumeConfig
+	for _, s := range p.AllServices() { // a mount in a disabled service has put off the check too
+		lists = append(lists, s.Volumes)
+		for _, step := range s.PreStart {
+			lists = append(lists, step.Volumes)
+		}
+	}
+
 	var found []*types.ServiceVolumeConfig
-	for _, s := range p.Services {
-		for i := range s.Volumes {
-			v := &s.Volumes[i]
+	for _, mounts := range lists {
+		for i := range mounts {
+			v := &mounts[i]
 			if name, ok := strings.CutSuffix(v.Source, api.CopyMark); ok && v.Type == types.VolumeTypeVolume {
 				v.Source, found = name, append(found, v)
 			}
