@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -36,6 +37,23 @@ func CheckStreams(o api.LogOptions) error {
 // WantsStream reports whether o asks for the lines of a stream.
 func WantsStream(o api.LogOptions, name string) bool {
 	return len(o.Streams) == 0 || slices.Contains(o.Streams, name)
+}
+
+// InTimeRange reports whether o asks for the lines of that time.
+func InTimeRange(o api.LogOptions, at time.Time) bool {
+	return !at.Before(o.Since) && (o.Until.IsZero() || !at.After(o.Until))
+}
+
+// A LogRotator is a [Driver] that drops the oldest output of a container when its log is full.
+type LogRotator interface {
+	// HasRotatedLog reports whether the container is known to have lost output since its last start.
+	HasRotatedLog(ctx context.Context, id string) bool
+}
+
+// HasRotatedLog calls the method of a [LogRotator]. It returns false for other drivers.
+func HasRotatedLog(ctx context.Context, driver Driver, id string) bool {
+	rotator, ok := driver.(LogRotator)
+	return ok && rotator.HasRotatedLog(ctx, id)
 }
 
 // A LogTail finds out since when a log has the last o.Tail lines, for logs that can be read only by

@@ -69,7 +69,7 @@ func (d *Driver) logs(
 	}
 	search := runtime.NewLogSearch(o)
 	err = readLines(ctx, body, frame, func(l api.LogLine) error {
-		if l.Time.Before(o.Since) || !o.Until.IsZero() && l.Time.After(o.Until) {
+		if !runtime.InTimeRange(o, l.Time) {
 			return nil
 		}
 		err := search.Pass(l, each)

@@ -26,6 +26,7 @@ const (
 	leaderFile = "leader.json"
 	healthFile = "health.json"
 	portsFile  = "ports.json"
+	runsFile   = "runs.json"
 	exitFile   = "exit"
 	signalFile = "signal"
 	endFile    = "end.json"

@@ -9,7 +9,7 @@
 //
 // Each attempt has a directory JOB.INCARNATION.SLOT.EPOCH below Config.Dir. That name is the
 // container's ID, so an attempt keeps its ID when it is restarted in place. It also keeps its working
-// directory, and begins a new log.
+// directory and its logs.
 //
 //	labels.json   runtime.Labels, written once
 //	health.json   the health check, if the job has one
@@ -17,6 +17,7 @@
 //	leader.json   the wrapper's process ID, start stamp and start time
 //	stdout.log    the task's output
 //	stderr.log
+//	runs.json     where the output of earlier starts ends, after a restart
 //	work/         the working directory of the task, unless the job names another
 //	signal        exists if the wrapper got a SIGTERM; it writes this before exit
 //	exit          the exit code in decimal and a newline, written by the wrapper

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -88,7 +89,7 @@ func (d *Driver) cutLogs(dir string, l logLimit) (dropped bool, err error) {
 	var infos [len(streams)]fs.FileInfo
 	var used [len(streams)]int64
 	for i, stream := range streams {
-		info, err := os.Stat(filepath.Join(dir, stream+".log"))
+		info, err := os.Stat(logPath(dir, stream))
 		if err != nil {
 			return false, err
 		}
@@ -108,6 +109,23 @@ func (d *Driver) cutLogs(dir string, l logLimit) (dropped bool, err error) {
 		}
 	}
 	return true, errors.Join(faults...)
+}
+
+// HasRotatedLog implements [runtime.LogRotator]. It does not notice that a file was emptied.
+func (d *Driver) HasRotatedLog(_ context.Context, id string) bool {
+	a, err := d.load(id)
+	if err != nil {
+		return false
+	}
+
+	return slices.ContainsFunc(streams[:], func(stream string) bool {
+		f, err := os.Open(logPath(a.dir, stream))
+		if err != nil {
+			return false
+		}
+		defer f.Close()
+		return nextData(f, 0) > 0
+	})
 }
 
 // dropOutput frees the disk space of the first end bytes of a log, whose last write was at the time

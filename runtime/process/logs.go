@@ -7,9 +7,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"math"
 	"os"
-	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,8 +23,8 @@ const (
 )
 
 // Logs reads the task's files. They have no times, so the time of a line that was written
-// before the call is an estimate. It lies between the task's start and the last write to
-// the file, in proportion to the line's place in the file. That keeps the lines of a stream
+// before the call is an estimate. It lies between the start of its run and that run's last
+// write to the file, in proportion to the line's place in the output. That keeps the lines of a stream
 // in order, and roughly merges the two streams. A line that comes while following has the
 // time at which it was read, at most a tenth of a second late.
 func (d *Driver) Logs(ctx context.Context, id string, o api.LogOptions, each func(api.LogLine) error) error {
@@ -47,32 +46,74 @@ func (d *Driver) Logs(ctx context.Context, id string, o api.LogOptions, each fun
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if !inTimeRange(l, o) {
+		if !runtime.InTimeRange(o, l.Time) {
 			return nil
 		}
 		return each(l)
 	}
 	search := runtime.NewLogSearch(o)
-	if err := d.readExisting(sources, o, ended, search, emit); err != nil || !o.Follow {
+	if err := d.readExisting(sources, o, ended, search, emit); err != nil || !o.Follow || ended {
 		return err
 	}
-	found := func(l api.LogLine) error { return search.Pass(l, emit) }
+	return d.follow(ctx, a, sources, func(l api.LogLine) error { return search.Pass(l, emit) })
+}
+
+// follow emits the new lines of the attempt's run until that ends. It leaves out those of the next run, which appends to the same files.
+func (d *Driver) follow(ctx context.Context, a attempt, sources []*logFile, emit func(api.LogLine) error) error {
 	for polls := 0; ; polls++ {
-		if polls%endCheckEvery == 0 {
-			ended = d.hasEnded(ctx, a)
-		}
-		for _, s := range sources {
-			if err := s.readNew(ended, found); err != nil {
+		if polls%endCheckEvery == 0 || slices.ContainsFunc(sources, (*logFile).hasChanged) {
+			now, ended, err := d.progress(ctx, a, sources)
+			if err != nil {
 				return err
 			}
+
+			// The lines of an ended run must be older than those of the next.
+			at := time.Now()
+			if ended {
+				at = now.lastWrite()
+			}
+			for _, s := range sources {
+				if err := s.readNew(now.Ends[s.index].Size, at, ended, emit); err != nil {
+					return err
+				}
+			}
+			if ended {
+				return nil
+			}
 		}
-		if ended {
-			return nil
-		}
+
 		if !timing.Sleep(ctx, followEvery) {
 			return ctx.Err()
 		}
 	}
+}
+
+// progress returns how far the attempt's run has written the files, and whether it has ended.
+func (d *Driver) progress(ctx context.Context, a attempt, sources []*logFile) (now run, ended bool, _ error) {
+	now.StartedAt = a.wrapper.StartedAt
+	for _, s := range sources {
+		info, err := s.file.Stat()
+		if err != nil {
+			return now, false, err
+		}
+		now.Ends[s.index] = logEnd{Size: info.Size(), Written: info.ModTime()}
+	}
+	if !d.hasEnded(ctx, a) {
+		return now, false, nil
+	}
+
+	// The run may have written more before it ended, and the next one may have begun by now.
+	for _, s := range sources {
+		if info, err := s.file.Stat(); err == nil {
+			now.Ends[s.index] = logEnd{Size: info.Size(), Written: info.ModTime()}
+		}
+	}
+	for _, earlier := range earlierRuns(a.dir) {
+		if earlier.StartedAt.Equal(now.StartedAt) {
+			return earlier, true, nil
+		}
+	}
+	return now, true, nil
 }
 
 // hasEnded reports whether this run of the attempt is over. A later run of the same attempt
@@ -98,21 +139,25 @@ func openLogs(a attempt, o api.LogOptions) ([]*logFile, error) {
 		}
 		return nil, err
 	}
-	for _, name := range streams {
+	earlier := earlierRuns(a.dir)
+	for i, name := range streams {
 		if !runtime.WantsStream(o, name) {
 			continue
 		}
-		f, err := os.Open(filepath.Join(a.dir, name+".log"))
+		f, err := os.Open(logPath(a.dir, name))
 		if err != nil {
 			return fail(err)
 		}
-		s := &logFile{file: f, stream: name, start: a.wrapper.StartedAt}
+		s := &logFile{file: f, stream: name, index: i}
 		sources = append(sources, s)
 		info, err := f.Stat()
 		if err != nil {
 			return fail(err)
 		}
-		s.size, s.last = info.Size(), info.ModTime()
+		s.size = info.Size()
+		last := run{StartedAt: a.wrapper.StartedAt}
+		last.Ends[i] = logEnd{Size: s.size, Written: info.ModTime()}
+		s.runs = append(slices.Clone(earlier), last)
 		if o.Tail == 0 || o.Tail > 0 && o.Until.IsZero() && o.Grep == "" {
 			s.read, err = lastLines(f, s.size, o.Tail)
 			if err != nil {
@@ -122,11 +167,6 @@ func openLogs(a attempt, o api.LogOptions) ([]*logFile, error) {
 		}
 	}
 	return sources, nil
-}
-
-// inTimeRange reports whether o asks for lines of that time.
-func inTimeRange(l api.LogLine, o api.LogOptions) bool {
-	return !l.Time.Before(o.Since) && (o.Until.IsZero() || !l.Time.After(o.Until))
 }
 
 // readExisting emits the lines that search finds among those written before Logs was called, in the order of their estimated times. For
@@ -209,11 +249,12 @@ func mergeStreams(sources []*logFile, o api.LogOptions, ended bool, emit func(ap
 type logFile struct {
 	file           *os.File
 	stream         string
-	start, last    time.Time // the task's start, and the last write before Logs was called
-	size           int64     // the file's size when Logs was called
-	read, returned int64     // how many bytes were read, and how many of them were returned as lines
-	buf            []byte    // what was read and not returned yet
-	torn           bool      // buf begins within a line whose beginning was dropped
+	index          int    // of stream in streams
+	runs           []run  // that have written the file, the last one as of the call of Logs
+	size           int64  // the file's size when Logs was called
+	read, returned int64  // how many bytes were read, and how many of them were returned as lines
+	buf            []byte // what was read and not returned yet
+	torn           bool   // buf begins within a line whose beginning was dropped
 }
 
 // next returns the next line, or piece of one, within the first limit bytes of the file. It
@@ -288,21 +329,40 @@ func (s *logFile) cut(n, skip int, partial bool) *api.LogLine {
 	return line
 }
 
-// estimate returns an estimated time for the line that was returned last: between the task's start and the last write, in proportion to
-// the line's offset in the file.
+// estimate returns an estimated time for the line that was returned last: between the start of its run and that run's last write, in
+// proportion to the line's offset in the run's output.
 func (s *logFile) estimate() time.Time {
-	span := s.last.Sub(s.start)
-	if span <= 0 || s.size == 0 {
-		return s.start
+	var from int64
+	var of run
+	for _, of = range s.runs {
+		size := of.Ends[s.index].Size
+		if s.returned <= size && size <= s.size { // a larger size is from before the file was emptied
+			break
+		}
+		if size <= s.size {
+			from = size
+		}
 	}
-	return s.start.Add(time.Duration(float64(span) * float64(s.returned) / float64(s.size)))
+
+	end := of.Ends[s.index]
+	span := end.Written.Sub(of.StartedAt)
+	if span <= 0 || end.Size <= from {
+		return of.StartedAt
+	}
+	return of.StartedAt.Add(time.Duration(float64(span) * float64(s.returned-from) / float64(end.Size-from)))
 }
 
-// readNew emits the lines that were added since the last call. If no more will come, it
+// hasChanged reports whether the file may have something new to read.
+func (s *logFile) hasChanged() bool {
+	info, err := s.file.Stat()
+	return err != nil || info.Size() != s.read
+}
+
+// readNew emits the new lines within the first limit bytes, with the given time. If no more will come, it
 // emits the last one even without its newline.
-func (s *logFile) readNew(ended bool, emit func(api.LogLine) error) error {
+func (s *logFile) readNew(limit int64, at time.Time, ended bool, emit func(api.LogLine) error) error {
 	for {
-		line, err := s.next(math.MaxInt64)
+		line, err := s.next(limit)
 		if err != nil {
 			return err
 		}
@@ -312,7 +372,7 @@ func (s *logFile) readNew(ended bool, emit func(api.LogLine) error) error {
 		if line == nil {
 			return nil
 		}
-		line.Time = time.Now()
+		line.Time = at
 		if err := emit(*line); err != nil {
 			return err
 		}

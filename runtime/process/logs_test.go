@@ -170,3 +170,40 @@ func TestShellMessagesAreNotLogged(t *testing.T) {
 		t.Errorf("the log has %q, want nothing", got)
 	}
 }
+
+// A restart in place continues the log. A reader who follows a run gets none of the next, and can continue after its last line.
+func TestLogsSurviveARestart(t *testing.T) {
+	d := open(t, t.TempDir())
+	crashing := spec("web", "sh", "-c", `n=$(cat runs 2>/dev/null)x; echo $n >runs; echo out $n; printf "err $n" >&2; exit 1`)
+	id := drivertest.AwaitExit(t, d, start(t, d, crashing).ID).ID
+
+	var followed []api.LogLine
+	testkit.Must(t, d.Logs(t.Context(), id, api.LogOptions{Tail: -1, Follow: true}, func(line api.LogLine) error {
+		if len(followed) == 0 {
+			drivertest.AwaitExit(t, d, start(t, d, crashing).ID)
+		}
+		followed = append(followed, line)
+		return nil
+	}))
+	if len(followed) != 2 {
+		t.Fatalf("following the first run: got %v, want two lines", followed)
+	}
+
+	for name, tt := range map[string]struct {
+		o    api.LogOptions
+		want []string
+	}{
+		"stdout":           {api.LogOptions{Tail: -1, Streams: []string{"stdout"}}, []string{"out x", "out xx"}},
+		"stderr":           {api.LogOptions{Tail: -1, Streams: []string{"stderr"}}, []string{"err x", "err xx"}},
+		"after the reader": {api.LogOptions{Tail: -1, Since: followed[1].Time.Add(1)}, []string{"err xx", "out xx"}},
+	} {
+		var got []string
+		for _, line := range drivertest.Logs(t, d, id, tt.o) {
+			got = append(got, line.Line)
+		}
+		slices.Sort(got)
+		if !slices.Equal(got, tt.want) {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}

@@ -98,7 +98,9 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec) (runtime.Containe
 		}
 	}()
 	kept, write := "", createJSON
+	var runs []run
 	if exists {
+		runs, _ = endRun(old)                  // without its earlier output, the task still has to start
 		kept, write = keptWork(old), writeJSON // what it has worked on must outlive a power cut
 		cmd.Dir = cmp.Or(cmd.Dir, kept)
 	}
@@ -109,18 +111,18 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec) (runtime.Containe
 	}
 	defer ready.Close()
 	cmd.ExtraFiles = []*os.File{child}
-	stdin, err := launch(cmd, d.cfg.Nice, tempDir, &a, write)
+	logDir := tempDir
+	if runs != nil {
+		logDir = old.dir
+	}
+	stdin, err := launch(cmd, d.cfg.Nice, tempDir, logDir, &a, write)
 	child.Close()
 	if err != nil {
 		return runtime.Container{}, err
 	}
 	biasOOM(a.wrapper.PID, spec.Priority) // the program inherits it, since it has yet to start
-	if kept != "" {
-		work := filepath.Join(tempDir, workDir)
-		err = errors.Join(os.Remove(work), os.Rename(kept, work))
-	}
-	if err == nil && exists {
-		err = d.discard(old)
+	if exists {
+		err = d.takeOver(old, tempDir, kept, runs)
 	}
 	if err == nil {
 		err = d.begin(a, cmd, tempDir, stdin)
@@ -145,6 +147,22 @@ func (d *Driver) start(ctx context.Context, spec runtime.Spec) (runtime.Containe
 	return d.inspect(ctx, a), nil
 }
 
+// takeOver moves the working directory and the logs of an exited attempt, as far as it has them, to tempDir, and discards the rest.
+func (d *Driver) takeOver(old attempt, tempDir, kept string, runs []run) error {
+	if runs != nil {
+		if err := moveLogs(old.dir, tempDir, runs); err != nil {
+			return err
+		}
+	}
+	if kept != "" {
+		work := filepath.Join(tempDir, workDir)
+		if err := errors.Join(os.Remove(work), os.Rename(kept, work)); err != nil {
+			return err
+		}
+	}
+	return d.discard(old)
+}
+
 // keptWork returns the working directory of an exited attempt that starts again, or "" if that is gone.
 func keptWork(old attempt) string {
 	dir := filepath.Join(old.dir, workDir)
@@ -155,15 +173,17 @@ func keptWork(old attempt) string {
 }
 
 // launch fills tempDir, the new directory of a, and starts the wrapper, which waits for a
-// line on stdin. It sets a.wrapper. After an error there is no process.
-func launch(cmd *exec.Cmd, nice int, tempDir string, a *attempt, write func(path string, v any) error) (stdin io.WriteCloser, err error) {
+// line on stdin and appends to the logs in logDir. It sets a.wrapper. After an error there is no process.
+func launch(
+	cmd *exec.Cmd, nice int, tempDir, logDir string, a *attempt, write func(path string, v any) error,
+) (stdin io.WriteCloser, err error) {
 	work := filepath.Join(tempDir, workDir)
 	if err := os.Mkdir(work, 0o700); err != nil {
 		return nil, err
 	}
 	cmd.Dir = cmp.Or(cmd.Dir, work)
 	for name, out := range map[string]*io.Writer{"stdout": &cmd.Stdout, "stderr": &cmd.Stderr} {
-		f, err := os.OpenFile(filepath.Join(tempDir, name+".log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+		f, err := os.OpenFile(logPath(logDir, name), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 		if err != nil {
 			return nil, err
 		}
