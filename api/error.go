@@ -22,6 +22,7 @@ const (
 	JobExists       Code = "job_exists"       // a job with that name already exists
 	JobNotFound     Code = "job_not_found"    // the job does not exist
 	TaskNotFound    Code = "task_not_found"   // the task does not exist
+	LogsMissing     Code = "logs_missing"     // the task has run, but no node has its output, or all of it
 	NodeNotFound    Code = "node_not_found"   // the node does not exist
 	VolumeNotFound  Code = "volume_not_found" // the named volume does not exist, or is not on the given node
 	ImageNotFound   Code = "image_not_found"  // the responding node does not have the image

@@ -50,6 +50,8 @@ type LogLine struct {
 	Line    string // the bytes that the task has written, without the newline
 	Partial bool   // the next LogLine of this task and stream continues the line
 	Fault   *Error // why the logs of Task, or the rest of them, cannot be read from Node
+	// Incomplete indicates that Fault concerns a current attempt, or one that the caller has named. Other faults are only notes.
+	Incomplete bool
 	// Request is the request that Line describes. It is set only in the request log.
 	Request *LoggedRequest
 }
@@ -68,6 +70,9 @@ type LogEntry struct {
 	Error string `json:"error,omitempty"`
 	Code  Code   `json:"code,omitempty"` // the error code
 	Hint  string `json:"hint,omitempty"` // a suggested fix for the error
+	// Incomplete indicates that the missing lines belong to a current attempt, or to one that the request has named. Without it, the error
+	// of a task is only a note, such as about an earlier attempt.
+	Incomplete bool `json:"incomplete,omitempty"`
 	// Request is the request that the line describes. It is set only in the request log.
 	Request *LoggedRequest `json:"request,omitempty"`
 }
@@ -80,6 +85,7 @@ func (l LogLine) MarshalJSON() ([]byte, error) {
 		e.Error = l.Fault.Error()
 		e.Code = l.Fault.Code
 		e.Hint = l.Fault.Hint
+		e.Incomplete = l.Incomplete
 		return json.Marshal(e)
 	case utf8.ValidString(l.Line):
 		e.Line = &l.Line
@@ -103,6 +109,7 @@ func (l *LogLine) UnmarshalJSON(b []byte) error {
 	switch {
 	case e.Error != "" || e.Code != "":
 		l.Fault = &Error{Code: e.Code, Detail: e.Error, Hint: e.Hint}
+		l.Incomplete = e.Incomplete
 	case e.Line != nil:
 		l.Line = *e.Line
 	default:

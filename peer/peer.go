@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/api/consistency"
 	"github.com/exitae337/orchestergo/peer/addresses"
 	"github.com/exitae337/orchestergo/peer/core/alerts"
+	"github.com/exitae337/orchestergo/peer/internal/logcopy"
 	"github.com/exitae337/orchestergo/peer/internal/loop"
 	"github.com/exitae337/orchestergo/peer/internal/monitor"
 	"github.com/exitae337/orchestergo/peer/internal/network"
@@ -43,6 +44,7 @@ type Peer struct {
 
 	state      *state.State
 	quarantine *quarantine.Store
+	logCopies  *logcopy.Keeper
 	loop       *loop.Loop
 	old        atomic.Pointer[Old] // set by Linger
 }
@@ -98,14 +100,15 @@ func build(s *state.State, links state.Links) (*Peer, error) {
 	p.quarantine = quarantine.New(s)
 	p.Monitor = monitor.New(s, p.Network, p.quarantine, transfers)
 	p.Manager = volumes.New(s, p.Network.Tunnel(), p.Monitor)
-	p.loop = loop.New(s, p.Manager, p.Network, transfers)
+	p.logCopies = logcopy.New(s)
+	p.loop = loop.New(s, p.Manager, p.Network, transfers, p.logCopies)
 	p.loop.BeforeReady = func(ctx context.Context) {
 		surveyor.BeforeJoining(ctx)
 		p.Monitor.SampleBeforeBidding(ctx)
 	}
 	p.Executor = taskexec.New(s)
 	p.Keeper = addresses.New(s, p.Network.ClosedPorts)
-	p.LogServer = requests.NewLogServer(s, p.Network)
+	p.LogServer = requests.NewLogServer(s, p.Network, p.logCopies)
 	p.ImageLister = requests.NewImageLister(s)
 	s.FindPulled = p.FindPulled
 	p.Requests = requests.New(s, requests.Parts{
@@ -128,7 +131,7 @@ func (p *Peer) Run(ctx context.Context) error {
 	members := newLayer(ctx, p.state.Membership.Run)
 	conditions := func() []alerts.Condition { return slices.Concat(p.Manager.Conditions(), p.AddressConditions()) }
 	watch := func(ctx context.Context) error { return p.Monitor.Run(ctx, conditions) }
-	work := newLayer(ctx, p.loop.Run, p.Manager.Run, p.Network.Run, watch, p.quarantine.Run, p.WatchSecret,
+	work := newLayer(ctx, p.loop.Run, p.Manager.Run, p.Network.Run, watch, p.quarantine.Run, p.logCopies.Run, p.WatchSecret,
 		p.state.Reseal, p.state.WatchLoss, p.state.WatchBans, p.forgetRemoved, p.recallUnbanned, p.state.WatchDisk, p.countOldAgents)
 	stopAddresses := p.KeepAddresses()
 	asked, left := false, false

@@ -25,6 +25,8 @@ func BenchmarkBesideRelease(b *testing.B) {
 	configs[lastRelease].BinaryOf = func(string) string { return program }
 	b.Run("Job", func(b *testing.B) { compareCosts(b, "run-p50-ms", latencies(b, configs)) })
 	b.Run("EightClients", func(b *testing.B) { compareCosts(b, "ms/job", timesPerJob(b, configs)) })
+	b.Run("BatchJob", func(b *testing.B) { compareCosts(b, "ms/task", timesPerBatchTask(b, configs, completeAsOneJob)) })
+	b.Run("BatchJobs", func(b *testing.B) { compareCosts(b, "ms/task", timesPerBatchTask(b, configs, completeAsManyJobs)) })
 	b.Run("Idle", func(b *testing.B) { compareCosts(b, "cpu-ms/agent", idleCosts(b, program)) })
 	besideRelease(b, "DistantNode", benchmarkDistantNode)
 }

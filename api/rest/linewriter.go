@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
@@ -25,6 +24,7 @@ type lineWriter struct {
 	wrote  time.Time  // the last write
 	part   string     // the task and stream of the last line of text, if the line is not complete yet
 	faults []string   // for the trailer after the text
+	gap    *api.Error // why the text is incomplete, if it is
 
 	held      []api.LogLine // the faults before the first output, which wait so that the header can name all their nodes
 	heldTimer *time.Timer   // ends that wait if the log is followed; nil otherwise
@@ -43,9 +43,7 @@ func (o *lineWriter) begin() {
 		o.w.Header().Set("Content-Type", mediaText)
 		o.w.Header().Set("Trailer", headerLogFaults)
 	}
-	if nodes := unreachableNodes(o.held); len(nodes) > 0 {
-		o.w.Header().Set(headerLogUnreachable, strings.Join(nodes, ", "))
-	}
+	o.nameFaults()
 	o.w.WriteHeader(http.StatusOK)
 
 	for _, fault := range o.held {
@@ -53,18 +51,31 @@ func (o *lineWriter) begin() {
 	}
 }
 
-// unreachableNodes returns the sorted names of the nodes that the faults report as unreachable.
-func unreachableNodes(faults []api.LogLine) []string {
-	var nodes []string
-	for _, l := range faults {
+// nameFaults sets the headers that name the unreachable nodes and the incomplete tasks of the held faults.
+func (o *lineWriter) nameFaults() {
+	names := map[string][]string{}
+	for _, l := range o.held {
 		if l.Fault.Code == api.NodeUnreachable && l.Node != "" {
-			nodes = append(nodes, l.Node)
+			names[headerLogUnreachable] = append(names[headerLogUnreachable], l.Node)
+		}
+		if l.Incomplete {
+			names[headerLogIncomplete] = append(names[headerLogIncomplete], l.Task)
 		}
 	}
 
-	slices.Sort(nodes)
-	nodes = slices.Compact(nodes)
-	return nodes[:min(len(nodes), maxUnreachable)]
+	for header, list := range names {
+		slices.Sort(list)
+		list = slices.Compact(list)
+		o.w.Header().Set(header, strings.Join(list[:min(len(list), maxInHeader)], ", "))
+	}
+}
+
+// unannounced returns why a text is incomplete, if that became known only after its header was sent. Otherwise it returns nil.
+func (o *lineWriter) unannounced() error {
+	if o.gap == nil || o.w.Header().Get(headerLogIncomplete) != "" {
+		return nil
+	}
+	return o.gap
 }
 
 // sendHeld begins the response if faults are held. The handler has to call it after the last line.
@@ -147,6 +158,9 @@ func (o *lineWriter) send(l api.LogLine) error {
 	case o.json:
 		return o.entry(l)
 	case l.Fault != nil:
+		if l.Incomplete {
+			o.gap = l.Fault
+		}
 		if len(o.faults) < maxNames {
 			where := l.Node
 			if l.Task != "" {
@@ -180,7 +194,7 @@ func (o *lineWriter) text(l api.LogLine) []byte {
 
 // entry writes l as a JSON line.
 func (o *lineWriter) entry(l api.LogLine) error {
-	b, err := json.Marshal(l)
+	b, err := l.MarshalJSON() // json.Marshal would scan the result again
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package rest
 import (
 	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -24,7 +23,7 @@ var (
 	streamParam = parameter{name: "stream", schema: schema{Type: "string"},
 		about: "stdout, stderr, or both separated by a comma"}
 	tailParam = parameter{name: "tail", schema: schema{Type: "string"},
-		about: "the number of most recent lines per task, or all; 100 by default"}
+		about: "the number of most recent lines per task, or all, which is the default"}
 	timestampsParam = parameter{name: "timestamps", schema: schema{Type: "boolean"},
 		about: "prefix each line of text with an RFC 3339 timestamp"}
 )
@@ -40,7 +39,7 @@ var (
 		query:  logQuery,
 		out:    api.LogEntry{}, media: textOrLines, handle: (*Server).logsOfOne,
 		fails: logErrors,
-		about: "get task logs; tail=100|all, since and until=10m|RFC 3339|Unix time, stream=stdout,stderr, follow, timestamps, grep=TEXT",
+		about: "get task logs; tail=N|all, since and until=10m|RFC 3339|Unix time, stream=stdout,stderr, follow, timestamps, grep=TEXT",
 	}
 	getJobLogs = route{
 		id: "getJobLogs", method: "GET", path: "/v1/jobs/{name}/logs",
@@ -71,8 +70,8 @@ const (
 	keepAliveEvery = 15 * time.Second
 	// maxNames is the maximum number of jobs and tasks in a log request.
 	maxNames = 100
-	// maxUnreachable is the maximum number of nodes in headerLogUnreachable. By default, nginx allows 4 KiB for all headers.
-	maxUnreachable = 32
+	// maxInHeader is the maximum number of nodes or tasks that one header names. By default, nginx allows 4 KiB for all headers.
+	maxInHeader = 20
 	// holdFaults is how long the header of a followed log waits for more faults after the first one.
 	holdFaults = 250 * time.Millisecond
 )
@@ -86,6 +85,9 @@ const headerLogFaults = "Orch-Log-Faults"
 // headerLogUnreachable is the header that names the nodes whose logs are missing because they were unreachable when the response began.
 // Many clients and proxies drop trailers.
 const headerLogUnreachable = "Orch-Log-Unreachable"
+
+// headerLogIncomplete is the header that names the tasks whose current attempt was known to lack lines when the response began.
+const headerLogIncomplete = "Orch-Log-Incomplete"
 
 func (s *Server) logsOfOne(w http.ResponseWriter, r *http.Request) error {
 	name, err := jobOrTask(r)
@@ -121,7 +123,8 @@ func (s *Server) logsOfNamed(w http.ResponseWriter, r *http.Request, read logSou
 }
 
 // logs streams the logs of jobs and tasks. The status is sent with the first line, so earlier failures get a normal error response. A later
-// error is sent as the last JSON line. A text response cannot carry an error, so its connection is aborted instead.
+// error is sent as the last JSON line. A text response cannot carry an error, so its connection is aborted instead. That also
+// happens after its last line if it is incomplete, and its header did not say so.
 func (s *Server) logs(w http.ResponseWriter, r *http.Request, names []string, read logSource) error {
 	q := r.URL.Query()
 	opts, err := logOptions(q, time.Now())
@@ -149,6 +152,9 @@ func (s *Server) logs(w http.ResponseWriter, r *http.Request, names []string, re
 	out.sendHeld()
 	if ctx.Err() != nil { // the node is shutting down, or the client has disconnected
 		err = refusalOr(ctx, api.Errorf(api.NotReady, "the node is shutting down"))
+	}
+	if err == nil && !opts.Follow {
+		err = out.unannounced()
 	}
 	if err != nil && (!out.begun || !out.json) {
 		_ = out.end()
@@ -222,7 +228,7 @@ func (c *Client) readLogs(ctx context.Context, rt route, q request, each func(ap
 			continue // keep-alive
 		}
 		var l api.LogLine
-		if err := json.Unmarshal(lines.Bytes(), &l); err != nil {
+		if err := l.UnmarshalJSON(lines.Bytes()); err != nil { // json.Unmarshal would scan the line again
 			return fmt.Errorf("invalid API response: %w", err)
 		}
 		if l.Fault != nil && l.Task == "" && l.Node == "" {

@@ -48,6 +48,7 @@ var kinds = map[api.Code]struct {
 	api.TokenExists:     {http.StatusConflict, "the token already exists"},
 	api.TokenNotFound:   {http.StatusNotFound, "no such token"},
 	api.TaskNotFound:    {http.StatusNotFound, "no such task"},
+	api.LogsMissing:     {http.StatusNotFound, "logs are missing"},
 	api.NodeNotFound:    {http.StatusNotFound, "no such node"},
 	api.NotRunning:      {http.StatusConflict, "the task is not running"},
 	api.AuctionExpired:  {http.StatusNotFound, "the auction record has expired"},

@@ -14,9 +14,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// defaultTail is the default number of log lines per task.
-const defaultTail = 100
-
 // checkQuery rejects malformed queries and duplicate or unknown parameters. Ignoring them would give the client a misleading response.
 func checkQuery(raw string, known []string) error {
 	q, err := url.ParseQuery(raw)
@@ -40,18 +37,13 @@ func checkQuery(raw string, known []string) error {
 
 // logOptions parses the log options in a query.
 func logOptions(q url.Values, now time.Time) (api.LogOptions, error) {
-	o := api.LogOptions{Tail: defaultTail, Project: q.Get("project")}
+	o := api.LogOptions{Tail: -1, Project: q.Get("project")}
 	var err error
 	o.Follow, err = boolParameter(q, "follow")
 	if err != nil {
 		return o, err
 	}
-	tail := q.Get("tail")
-	switch tail {
-	case "":
-	case "all":
-		o.Tail = -1
-	default:
+	if tail := q.Get("tail"); tail != "" && tail != "all" {
 		o.Tail, err = strconv.Atoi(tail)
 		if err != nil || o.Tail < 0 {
 			return o, api.Errorf(api.BadQuery, "tail=%.40q is neither a number of lines nor all", tail)

@@ -97,7 +97,7 @@ var (
 	jobErrors       = []api.Code{api.JobNotFound}
 	volumeErrors    = []api.Code{api.VolumeNotFound, api.NotReady}
 	taskErrors      = []api.Code{api.TaskNotFound, api.JobNotFound, api.Invalid}
-	logErrors       = append(slices.Clone(taskErrors), api.NodeUnreachable, api.NotReady, api.TooLarge, api.TooMany)
+	logErrors       = append(slices.Clone(taskErrors), api.LogsMissing, api.NodeUnreachable, api.NotReady, api.TooLarge, api.TooMany)
 	execErrors      = append(slices.Clone(taskErrors), api.NotRunning, api.AmbiguousName, api.NodeUnreachable, api.NotReady, api.TooMany)
 	nodeErrors      = []api.Code{api.NodeNotFound, api.AmbiguousName}
 	nodeCallErrors  = append(slices.Clone(nodeErrors), api.NodeUnreachable) // the named node has to answer

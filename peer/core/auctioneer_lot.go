@@ -450,6 +450,6 @@ func (au *Auctioneer) wasPlacedMeanwhile(current *record.Assignment, slot biddin
 	}
 
 	atStart, _ := record.Unmarshal(slot.Record) // without a record, the epoch is 0
-	isNewAttempt := current.Epoch() > atStart.Stamp.Major
+	isNewAttempt := current.Epoch() > record.EpochOf(atStart.Stamp.Major)
 	return isNewAttempt && au.peers.GoneSince(current.Owner()).IsZero()
 }

@@ -123,8 +123,9 @@ func (au *Auctioneer) pendingAssignment(
 		Auctioneer: au.cfg.ID,
 		WinReason:  reason.Cut(slot.WinReason, maxWinReasonLength),
 		Key:        job.Slot(slot.Slot),
-		Stamp:      gossip.Stamp{Major: slot.Epoch, Mid: string(recipient), Writer: string(au.writer)},
+		Stamp:      gossip.Stamp{Mid: string(recipient), Writer: string(au.writer)},
 	}
+	assignment.SetEpoch(slot.Epoch, au.index.Slot(assignment.Key))
 	assignment.SetAuctionReason(reason.Stored(slot.Reason, reason.Kind(slot.ReasonCode)))
 	return assignment
 }

@@ -116,8 +116,9 @@ func (bd *Bidder) newAssignment(w *world.World, offer *slotOffer, verdict biddin
 		ImagePrefetched: bd.prefetcher.isPrepared(offer.job),
 		WorkingSet:      capacity.Sizes(w).ExpectedWorkingSet(offer.job, slot.Slot),
 		OwnedSinceEpoch: slot.Epoch,
-		Stamp:           gossip.Stamp{Major: slot.Epoch, Mid: string(bd.cfg.ID), Minor: 1, Writer: string(bd.writer)},
+		Stamp:           gossip.Stamp{Mid: string(bd.cfg.ID), Minor: 1, Writer: string(bd.writer)},
 	}
+	assignment.SetEpoch(slot.Epoch, bd.index.Slot(offer.key))
 	assignment.SetAuctionReason(reason.Stored(slot.Reason, reason.Kind(slot.ReasonCode)))
 	assignment.SetReason(reason.FromText(slot.Reason))
 

@@ -98,7 +98,12 @@ func (bd *Bidder) addContainersToView(view *bidding.SlotView, key record.SlotKey
 
 // addPastRunsToView records in the view whether an at-most-once task may already have run. The assignment may be nil.
 func (bd *Bidder) addPastRunsToView(view *bidding.SlotView, assignment *record.Assignment) {
-	hasContainer := view.LabelEpoch > 0
+	var rerunAfter uint64 // the attempts before a user's rerun do not count
+	if assignment != nil {
+		rerunAfter = assignment.RerunAfter
+	}
+
+	hasContainer := view.LabelEpoch > rerunAfter
 	if bd.isPendingAward(assignment) {
 		// The record only announces this award, so its epoch must not count as already used.
 		view.Epoch--

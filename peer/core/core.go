@@ -83,6 +83,8 @@ type Config struct {
 	ChecksMounts bool
 	// FindsWriters indicates that the caller executes [effect.FindWriters].
 	FindsWriters bool
+	// CopiesOutput indicates that the caller executes [effect.CopyOutput].
+	CopiesOutput bool
 	// HasBusyConnections reports whether stopping the container with that ID may cut a request. It must not block, and may be nil.
 	HasBusyConnections func(id string) bool
 

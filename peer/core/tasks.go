@@ -258,7 +258,11 @@ func (t *Tasks) recordActions(actions []action.Action, now time.Time) (remaining
 	for _, a := range actions {
 		switch a := a.(type) {
 		case action.Report:
-			t.report(a, now)
+			if copyOutput, ok := t.copyBefore(a); ok {
+				remaining = append(remaining, copyOutput)
+			} else {
+				t.report(a, now)
+			}
 		case action.Adopt:
 			t.adopt(a, now)
 		case action.Serve:
@@ -354,6 +358,8 @@ func (t *Tasks) flowFor(a action.Action) *flow.Flow {
 		return t.flowOn(a.Container.Key(), func(f *taskFlow) { f.remove(a) }).Flow
 	case action.RecordPin:
 		return t.flowOn(a.Key, func(f *taskFlow) { f.recordDataOfRunningTask(a) }).Flow
+	case action.CopyOutput:
+		return t.copyOutputFlow(a)
 	case action.CheckWriters:
 		return t.flows.add(func(f *flow.Flow) { t.refreshWriterWarning(f, a) })
 	}

@@ -152,7 +152,8 @@ func (t *Tasks) reclaimedAssignment(
 	w *world.World, original, replacement *record.Assignment, now time.Time,
 ) *record.Assignment {
 	next := *original
-	next.Stamp = gossip.Stamp{Major: replacement.Epoch() + 1, Mid: string(t.cfg.ID), Minor: 1, Writer: string(t.writer)}
+	next.Stamp = gossip.Stamp{Mid: string(t.cfg.ID), Minor: 1, Writer: string(t.writer)}
+	next.SetEpoch(replacement.Epoch()+1, replacement)
 	next.OwnedSinceEpoch = original.OwnedSince()
 	next.ReusedContainer = original.ContainerID
 	next.AcceptedAt = now

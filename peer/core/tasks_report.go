@@ -67,6 +67,11 @@ func markStarting(assignment *record.Assignment, start action.Start) {
 // also counts the failure.
 func (t *Tasks) report(report action.Report, now time.Time) {
 	t.table.updateSlot(report.Key, report.Epoch, now, func(assignment *record.Assignment) {
+		if assignment.AwaitsRerun() && report.State.Final() {
+			*assignment = *assignment.Rerun(now)
+			return
+		}
+
 		// These steps depend on the previous state.
 		job := t.index.Job(report.Key.Job)
 		ranStably := assignment.SteadyAt(now)
@@ -89,7 +94,7 @@ func (t *Tasks) report(report action.Report, now time.Time) {
 		if report.State == api.Complete {
 			// The highest epoch makes a completed task override any attempt that is still running.
 			assignment.RanEpoch = assignment.Epoch()
-			assignment.Stamp.Major = bidding.MaxEpoch
+			assignment.SetEpoch(bidding.MaxEpoch, assignment)
 			t.failures.recordSuccess(report.Key.Job)
 		}
 	})

@@ -338,6 +338,7 @@ func (t *Tasks) secretFiles(key record.SlotKey) []api.SecretFile {
 
 // RestartTask marks a task on this node as restarting in place, and returns the flow that restarts it. It fails if the
 // task is not running here, or is being replaced, started or stopped. A non-nil stop timeout overrides the job's.
+// A batch task needs no flow, so the result may be nil.
 func (t *Tasks) RestartTask(
 	key record.SlotKey, epoch uint64, stopTimeout *api.Duration, now time.Time,
 ) (*flow.Flow, error) {
@@ -350,7 +351,13 @@ func (t *Tasks) RestartTask(
 		return nil, err
 	}
 
+	// A batch task gets a new attempt, so that the output of two tries is never mixed. The reconciler stops it.
 	current := t.index.Slot(key)
+	if t.index.Job(key.Job).Lifecycle().Batch && current.Reruns() < record.MaxReruns && !t.view(now).HasOldMember() {
+		t.report(action.Report{Key: key, Epoch: epoch, State: api.Stopping}.Because(reason.New(reason.Rerun)), now)
+		return nil, nil
+	}
+
 	driver := t.index.Job(key.Job).Spec.Driver
 	container, found := t.machine.slotContainer(key, current.ContainerID)
 	if !found || !t.machine.hasDriver(driver) {

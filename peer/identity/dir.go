@@ -34,6 +34,7 @@ const (
 	QuarantineDir = "aside"           // quarantined records, see replica.Quarantine
 	Containers    = "containers.json" // which containers count as this node's
 	Events        = "events"          // what has happened, see events.Journal
+	LogCopies     = "output"          // the output of batch tasks, see package logcopy
 	Replaced      = "generations"     // earlier versions of jobs, one file for each job
 	Mounts        = "mounts.json"     // on which file systems the data of tasks are
 	Requests      = "requests"        // the requests at domains, see package requestlog

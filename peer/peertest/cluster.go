@@ -66,6 +66,7 @@ type Cluster struct {
 	Frozen        map[string]bool // jobs that are not replaced during a partition
 	MayStartTwice bool            // two nodes may start the same attempt
 	MayGoBack     bool            // updates get stuck, so that nodes may start the earlier instance of a task again
+	MayRerun      bool            // a user restarts completed tasks
 
 	// Settings for the agents that start from now on; 0 is the default.
 	Retention  time.Duration // of removed records

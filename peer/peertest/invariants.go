@@ -226,7 +226,8 @@ func (c *Cluster) checkStart(h Entry, before started) {
 		c.T.Errorf("%s started %s after epoch %d", n.Name, l.Task(), before.last[slot])
 	}
 	before.last[slot] = l.Epoch
-	if since := c.complete[n][record.SlotKey{Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot}]; !since.IsZero() && h.At.After(since) {
+	since := c.complete[n][record.SlotKey{Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot}]
+	if !since.IsZero() && h.At.After(since) && !c.MayRerun {
 		c.T.Errorf("%s started %s at %s, though it knew since %s that it is complete", n.Name, l.Task(), TimeOfDay(h.At), TimeOfDay(since))
 	}
 	attempt := fmt.Sprintf("%s %d", l.Task(), l.Incarnation)

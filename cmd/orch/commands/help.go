@@ -85,6 +85,7 @@ const exitCodesText = `Exit codes of orch:
   6    a task, a job, a node or a check failed; or something needs attention (orch status)
   7    the API is unreachable, or the node is not ready
   8    permission denied: the token is missing or invalid
+  9    orch logs could not read all lines of a current attempt
   130  interrupted by Ctrl-C; accepted changes continue in the background
 
 With codes 5, 6 and 130 the job is kept. Use orch explain JOB to see the cause, or orch rm JOB to remove it.

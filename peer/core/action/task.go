@@ -109,6 +109,16 @@ func (a Serve) String() string {
 	return fmt.Sprintf("serve %s@%d by %s", a.Key, a.Epoch, a.Container.Labels.Task())
 }
 
+// CopyOutput copies the output of a batch task to other nodes, and then reports the task's result.
+type CopyOutput struct {
+	Container Container
+	Report    Report
+}
+
+func (a CopyOutput) String() string {
+	return "copy the output of " + a.Container.Labels.Task().String()
+}
+
 // Relist asks the drivers for the containers again, since the last list is too old to decide about a task.
 type Relist struct{ Key record.SlotKey }
 

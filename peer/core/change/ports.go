@@ -12,7 +12,7 @@ import (
 
 // preparePorts checks and completes the ports of a spec that a client has sent. The old spec is nil for a new job.
 func (e *Editor) preparePorts(spec, old *api.Job, now time.Time) error {
-	if slices.ContainsFunc(spec.Ports, isIngressOnAllAddresses) && e.hasOldMember(now) {
+	if slices.ContainsFunc(spec.Ports, isIngressOnAllAddresses) && e.World(now).HasOldMember() {
 		spec.Ports = withoutIngressWildcards(spec.Ports)
 	}
 	if len(spec.Ports) == 0 {
@@ -70,16 +70,6 @@ func hostBindingOf(spec *api.Job, markers []api.Job) (network, address string) {
 }
 
 func isIngressOnAllAddresses(port api.Port) bool { return port.Ingress() && port.OnAllAddresses() }
-
-// hasOldMember reports whether some member is known to run 0.9.0.
-func (e *Editor) hasOldMember(now time.Time) bool {
-	for _, node := range e.World(now).Nodes {
-		if node.IsMember() && node.OldProtocol {
-			return true
-		}
-	}
-	return false
-}
 
 // withoutIngressWildcards returns the ports as 0.9.0 stores them. Its nodes cannot read a job with an ingress port on 0.0.0.0 or ::, so
 // such a port gets the node's default address, and one port stands for both families.

@@ -20,6 +20,7 @@ const (
 	KindPaused        Kind = "paused"
 	KindNotWanted     Kind = "not_wanted"
 	KindRestarted     Kind = "restarted"
+	KindRerun         Kind = "rerun"
 	KindAwaitsNetwork      = Kind(api.ReasonAwaitsNetwork)
 	KindTimeLimit          = Kind(api.ReasonTimeLimit)
 	KindMaxAttempts        = Kind(api.ReasonMaxAttempts)
@@ -109,6 +110,8 @@ func (r *Reason) Kind() Kind {
 		return KindPaused
 	case Restarted:
 		return KindRestarted
+	case Rerun:
+		return KindRerun
 	case NotWanted:
 		return KindNotWanted
 	case SecondWriter, SecondServer:

@@ -242,7 +242,7 @@ func (s *State) WinsOverReplacement(original, replacement *record.Assignment) bo
 	if !s.Wanted(key) || mustKeepReplacement(replacement) {
 		return false
 	}
-	if original.OwnedSince() >= replacement.OwnedSince() {
+	if original.OwnedSince() >= replacement.OwnedSince() || original.Reruns() != replacement.Reruns() {
 		return false
 	}
 

@@ -17,7 +17,7 @@ import (
 const Awarded api.TaskState = "awarded"
 
 // Assignment is the record of a slot: the node that owns it, and the state of the current attempt to run its task. Only the owner writes
-// the record, with two exceptions: [Awarded] and [action.Serve].
+// the record, with three exceptions: [Awarded], [action.Serve] and [Assignment.Rerun].
 type Assignment struct {
 	State           api.TaskState `json:"state"`
 	Hash            string        `json:"template_hash"`        // the template hash of the job version that was awarded
@@ -96,6 +96,8 @@ type Assignment struct {
 	// NoRestart is set when a service's task has exited and will not restart until the job's template changes. After a successful exit, the
 	// state is Stopped. A batch task sets it only when it exceeds its time limit or has no attempts left.
 	NoRestart bool `json:"over,omitempty"`
+	// RerunAfter is the epoch of the last attempt before a user ran the task again, or 0. Later attempts inherit it.
+	RerunAfter uint64 `json:"rerun_after,omitempty"`
 	// Declined means that the award was refused: the attempt has not run and never will.
 	Declined bool `json:"declined,omitempty"`
 	// ReplacedHash is the template hash of the slot's last good task. It is set while an updated task is on trial, that is, until it has run
@@ -219,7 +221,7 @@ func (a *Assignment) WhyEnded() string {
 }
 
 // Epoch returns the number of the attempt. It rises with each award of the slot.
-func (a *Assignment) Epoch() uint64 { return a.Stamp.Major }
+func (a *Assignment) Epoch() uint64 { return EpochOf(a.Stamp.Major) }
 
 // RunEpoch returns the epoch in which the attempt ran. It is lower than Epoch once a batch task is complete, since such a record gets
 // the highest possible epoch.
@@ -227,7 +229,7 @@ func (a *Assignment) RunEpoch() uint64 {
 	if a.RanEpoch != 0 {
 		return a.RanEpoch
 	}
-	return a.Stamp.Major
+	return a.Epoch()
 }
 
 // Owner returns the node that has the slot.

@@ -16,7 +16,7 @@
 //	            Major                            Mid                             Minor                Writer
 //	most kinds  incarnation                      removed                         version              boot
 //	Job         incarnation                      precedence, removed             version              boot
-//	Assignment  epoch                            owner                           the owner's writes   boot
+//	Assignment  reruns and epoch                 owner                           the owner's writes   boot
 //	Pin         an incarnation plus later moves  incarnation and epoch last run  version              boot
 //	Delivery    incarnation of the receiver                                      version              boot
 //	Runs        incarnation that followed                                        version              boot

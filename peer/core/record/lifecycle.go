@@ -32,6 +32,18 @@ func (j *Job) Lifecycle() Lifecycle {
 	return l
 }
 
+// CopiesOutput reports whether other nodes keep the output of the job's finished tasks. The job may be nil.
+func (j *Job) CopiesOutput() bool {
+	if !j.Lifecycle().Batch {
+		return false
+	}
+	isOneOff := j.Spec.Attended || j.Spec.Labels[api.LabelOneOff] != "" || j.Spec.Labels[api.LabelLike] != ""
+	return !isOneOff && j.KeepsLogs()
+}
+
+// KeepsLogs reports whether the job lets the engine store the output of its tasks.
+func (j *Job) KeepsLogs() bool { return j.Spec.Logging.Driver != "none" }
+
 // WouldRunTwice reports whether this node knows that the job, which may be nil, runs at most once and has already run for the same request.
 func (j *Job) WouldRunTwice() bool {
 	l := j.Lifecycle()

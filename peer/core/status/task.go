@@ -32,6 +32,16 @@ func Task(w *world.World, job *record.Job, key record.SlotKey) api.Task {
 	return task
 }
 
+// QueuedTask returns the API representation of a batch task that is about to run again, given its [record.Assignment.Rerun].
+func QueuedTask(w *world.World, job *record.Job, rerun *record.Assignment) api.Task {
+	task := newPendingTask(w, job, rerun.Key)
+	task.Desired = desiredState(w, job, rerun.Key)
+	task.CreatedAt = w.Now
+	setEpoch(&task, rerun.Epoch())
+	setReason(&task, reason.New(reason.Rerun))
+	return task
+}
+
 // newPendingTask returns an API task in the pending state, filled in from the job version that the task should run.
 func newPendingTask(w *world.World, job *record.Job, key record.SlotKey) api.Task {
 	version := job.VersionForSlot(key.Slot)

@@ -183,7 +183,7 @@ func mustExitFirst(w *World, job *record.Job, task *record.Assignment) bool {
 	if task.State != api.Stopping {
 		return false
 	}
-	if job.Spec.StopFirst() || task.Preempted() {
+	if job.Spec.StopFirst() || task.Preempted() || task.AwaitsRerun() {
 		return true
 	}
 
@@ -249,6 +249,8 @@ func (w *World) WhyUnserved(job *record.Job, task *record.Assignment) *reason.Re
 	switch {
 	case task == nil:
 		return reason.New(reason.FirstPlacement)
+	case task.AwaitsRerun():
+		return reason.New(reason.Rerun)
 	case task.Declined:
 		return reason.New(reason.AwardDeclined, task.Reason)
 	case task.RanOutOfAttempts():

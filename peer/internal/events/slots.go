@@ -57,9 +57,13 @@ func (t *Tracker) history(k record.SlotKey) *slotHistory {
 
 // supersede adds the attempt of the record old to the history of its slot, if the record next has another attempt.
 func (t *Tracker) supersede(old, next *record.Assignment, now time.Time) {
-	if old == nil || !old.Accepted() || old.RunEpoch() == next.RunEpoch() && old.Owner() == next.Owner() {
+	if old == nil || !old.Accepted() {
 		return
 	}
+	if old.RunEpoch() == next.RunEpoch() && old.Owner() == next.Owner() && old.Reruns() == next.Reruns() {
+		return
+	}
+
 	a := attemptOf(old)
 	if a.Ended == "" {
 		until := now

@@ -95,6 +95,9 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 		return w.stopContainer(ctx, e)
 	case effect.EndAll:
 		return w.removeContainers(ctx, e)
+	case effect.CopyOutput:
+		w.logCopies.Copy(ctx, e.Container)
+		return ctx.Err()
 	case effect.Withdraw:
 		return w.withdraw(ctx)
 	case effect.Delete:

@@ -87,6 +87,8 @@ func (l *Loop) queueRestart(c *core.Core, req rpc.AttemptRequest, now time.Time)
 		return api.Task{}, err
 	}
 
-	l.queued = append(l.queued, l.startFlow(restart))
+	if restart != nil {
+		l.queued = append(l.queued, l.startFlow(restart))
+	}
 	return status.Task(c.World(now), c.Table.Job(slot.Job), slot), nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/internal/images"
+	"github.com/exitae337/orchestergo/peer/internal/logcopy"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
 	"github.com/exitae337/orchestergo/runtime"
@@ -50,14 +51,15 @@ type Loop struct {
 	cfg   *state.Config      // shorthand for state.Config
 	log   logrus.FieldLogger // shorthand for state.Log
 
-	volumes  Volumes        // manages the data of tasks
-	network  Network        // connects tasks with services
-	images   *images.Images // nil if the node transfers no images
-	auctions *p2p.Server    // answers the auctioneers of other nodes
-	ticks    atomic.Uint64  // number of completed ticks
-	relist   chan struct{}  // signaled when containers may have changed
-	recheck  chan struct{}  // signaled when a driver may have failed or recovered
-	ops      sync.WaitGroup // goroutines that execute actions
+	volumes   Volumes         // manages the data of tasks
+	network   Network         // connects tasks with services
+	images    *images.Images  // nil if the node transfers no images
+	logCopies *logcopy.Keeper // copies the output of batch tasks
+	auctions  *p2p.Server     // answers the auctioneers of other nodes
+	ticks     atomic.Uint64   // number of completed ticks
+	relist    chan struct{}   // signaled when containers may have changed
+	recheck   chan struct{}   // signaled when a driver may have failed or recovered
+	ops       sync.WaitGroup  // goroutines that execute actions
 
 	startSlots     chan struct{} // semaphore with one token for each task start in progress
 	listRequests   atomic.Uint64 // number of container listings requested so far
@@ -75,7 +77,7 @@ type Loop struct {
 }
 
 // New returns the loop of a node, registers its RPC handlers, and begins to answer auctions.
-func New(s *state.State, volumes Volumes, network Network, transfers *images.Images) *Loop {
+func New(s *state.State, volumes Volumes, network Network, transfers *images.Images, logCopies *logcopy.Keeper) *Loop {
 	l := &Loop{
 		Left:       make(chan struct{}, 1),
 		state:      s,
@@ -84,6 +86,7 @@ func New(s *state.State, volumes Volumes, network Network, transfers *images.Ima
 		volumes:    volumes,
 		network:    network,
 		images:     transfers,
+		logCopies:  logCopies,
 		relist:     make(chan struct{}, 1),
 		recheck:    make(chan struct{}, 1),
 		startSlots: make(chan struct{}, state.MaxStarts()),

@@ -43,3 +43,5 @@ func (s *logSource) feed(lines []api.LogLine) {
 		s.line = lines[0]
 	}
 }
+
+var SplitTail = splitTail

@@ -60,18 +60,37 @@ func (rq *Requests) serveDigest(context.Context, rpc.Empty) (rpc.DigestResponse,
 	return rpc.DigestResponse{Digest: &d}, nil
 }
 
-// serveContainers sends this node's containers. It asks the drivers, since the last list may be old.
+// listContainers returns the containers of one driver. For all jobs it asks the driver, since the last list may be old. For some jobs it
+// does not, so that a busy engine does not delay the logs of other nodes.
+func (rq *Requests) listContainers(ctx context.Context, driver string, jobs []string) (list []runtime.Container, _ error) {
+	if len(jobs) > 0 {
+		listed := rq.state.Listing().Containers
+		for i := range listed {
+			if listed[i].Driver == driver && slices.Contains(jobs, listed[i].Labels.Job) {
+				list = append(list, listed[i].Container)
+			}
+		}
+		return list, nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, state.EngineWait)
+	defer cancel()
+	list, err := rq.state.Drivers[driver].List(ctx)
+	if err != nil {
+		return nil, api.Errorf(api.NodeUnreachable, "node %s cannot list the containers of its driver %s: %v", rq.cfg.Name, driver, err)
+	}
+	return rq.state.OwnContainers(driver, list), nil
+}
+
+// serveContainers sends this node's containers.
 func (rq *Requests) serveContainers(
-	ctx context.Context, _ rpc.Empty, send func(rpc.ContainersResponse) error,
+	ctx context.Context, req rpc.ContainersRequest, send func(rpc.ContainersResponse) error,
 ) (last rpc.ContainersResponse, _ error) {
 	for _, name := range slices.Sorted(maps.Keys(rq.state.Drivers)) {
-		lctx, cancel := context.WithTimeout(ctx, state.EngineWait)
-		list, err := rq.state.Drivers[name].List(lctx)
-		cancel()
+		list, err := rq.listContainers(ctx, name, req.Jobs)
 		if err != nil {
-			return last, api.Errorf(api.NodeUnreachable, "node %s cannot list the containers of its driver %s: %v", rq.cfg.Name, name, err)
+			return last, err
 		}
-		list = rq.state.OwnContainers(name, list)
 		w := rq.state.View()
 		for i := range list {
 			list[i].Labels.TemplateHash = w.TemplateHashOf(&list[i])

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/internal/logcopy"
 	"github.com/exitae337/orchestergo/peer/internal/network"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -18,6 +19,7 @@ const (
 	newRunsMost  = 10                     // checks without a change before it looks anyway
 	startNoted   = 500 * time.Millisecond // a program can write lines so long before an engine notes its start
 	untilGrace   = 500 * time.Millisecond // for lines written just before following ends
+	firstWait    = 3 * rpc.Timeout        // how long the first line waits without Follow, so that faults come before it
 	maxSources   = 256                    // read at once
 	maxLogFaults = 8                      // named in one error
 )
@@ -27,11 +29,12 @@ const (
 type LogServer struct {
 	state   *state.State
 	network *network.Network // has the request log
+	copies  *logcopy.Keeper  // has the copies of batch tasks' output
 }
 
 // NewLogServer returns the LogServer of a node, and registers its RPC handlers.
-func NewLogServer(s *state.State, n *network.Network) *LogServer {
-	ls := &LogServer{state: s, network: n}
+func NewLogServer(s *state.State, n *network.Network, copies *logcopy.Keeper) *LogServer {
+	ls := &LogServer{state: s, network: n, copies: copies}
 	rpc.Logs.HandleStream(s.RPC, ls.serveLogs)
 	rpc.GrepLogs.HandleStream(s.RPC, ls.serveLogs)
 	rpc.RequestLog.HandleStream(s.RPC, ls.serveRequestLog)

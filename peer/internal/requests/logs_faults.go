@@ -3,6 +3,7 @@ package requests
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
@@ -19,7 +20,12 @@ func (r *logReader) reached() error {
 // fault notes that lines of a task are missing. It tells the caller now if there are other lines to
 // read.
 func (r *logReader) fault(t logTask, err *api.Error) error {
-	line := api.LogLine{Node: t.name, Fault: err}
+	if t.isRequired() && err.Code == api.TaskNotFound {
+		err = api.Errorf(api.LogsMissing, "%s", err.Detail)
+	}
+	r.mayFail = r.mayFail || !t.spare
+
+	line := api.LogLine{Node: t.name, Fault: err, Incomplete: t.isRequired()}
 	if t.id.Job != "" {
 		line.Task, line.Epoch = t.id.Slot(), t.id.Epoch
 	}
@@ -53,8 +59,8 @@ func ofNode(l api.LogLine) *api.Error {
 // end returns the error for the caller when there is nothing more to read, or nil.
 func (r *logReader) end() error {
 	switch {
-	case len(r.faults) == 0:
-		return nil
+	case len(r.faults) == 0 || !r.mayFail:
+		return r.sendFaults()
 	case len(r.faults) == 1:
 		return ofNode(r.faults[0])
 	}
@@ -66,5 +72,7 @@ func (r *logReader) end() error {
 		}
 		all = append(all, fmt.Sprintf("%s: %s", cmp.Or(l.Task, l.Node), ofNode(l).Detail))
 	}
-	return api.Errorf(r.faults[0].Fault.Code, "%s", strings.Join(all, "; "))
+
+	worst := max(0, slices.IndexFunc(r.faults, func(l api.LogLine) bool { return l.Incomplete }))
+	return api.Errorf(r.faults[worst].Fault.Code, "%s", strings.Join(all, "; "))
 }

@@ -14,13 +14,15 @@ type logMerge struct{ open []*logSource }
 
 // logSource is one run of a task's program, whose lines come in order.
 type logSource struct {
-	task  logTask
-	taken chan struct{} // its line was taken, and it may hand over the next
-	read  atomic.Int64  // lines that its node has sent
+	task    logTask
+	options api.LogOptions
+	taken   chan struct{} // its line was taken, and it may hand over the next
+	read    atomic.Int64  // lines that its node has sent
 
 	line     api.LogLine
 	full     bool      // line is set
 	until    time.Time // how long the lines of other sources wait for its next line
+	earliest time.Time // if it has waited for its turn: the time before which it has no lines
 	last     time.Time // the time of its last line that was shown
 	received int64     // lines that the merge has had
 	answered bool      // its node answered
@@ -33,15 +35,18 @@ type logSource struct {
 // 0.
 func (m *logMerge) next(now time.Time) (first *logSource, wait time.Duration) {
 	for _, s := range m.open {
-		switch {
-		case !s.full:
-			wait = max(wait, s.until.Sub(now))
-		case first == nil || s.line.Time.Before(first.line.Time):
+		if s.full && (first == nil || s.line.Time.Before(first.line.Time)) {
 			first = s
 		}
 	}
 	if first == nil {
 		return nil, 0
+	}
+
+	for _, s := range m.open {
+		if !s.full && !s.earliest.After(first.line.Time) {
+			wait = max(wait, s.until.Sub(now))
+		}
 	}
 	if wait > 0 {
 		return nil, wait

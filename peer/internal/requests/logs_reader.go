@@ -14,7 +14,7 @@ import (
 type logCatalog interface {
 	// list returns the sources that exist now, and whether there may be more later. If strict, it fails if something that the caller has
 	// named does not exist. Otherwise it leaves that out, since it has been removed meanwhile.
-	list(strict bool) (tasks []logTask, more bool, err error)
+	list(ctx context.Context, strict bool) (tasks []logTask, more bool, err error)
 	// revision returns a string that changes whenever the result of list does.
 	revision() string
 	// read passes the lines of one source to each, and nil when its node has responded without a line.
@@ -23,7 +23,7 @@ type logCatalog interface {
 	follows(t logTask) bool
 	// newSince returns the time before which the lines of a source that appears later are old, or zero if none can be.
 	newSince() time.Time
-	// tooMany returns the fault for n sources, which is more than maxSources.
+	// tooMany returns the fault for following n sources that do not end, which is more than maxSources.
 	tooMany(n int) *api.Error
 }
 
@@ -34,18 +34,22 @@ type logReader struct {
 	options api.LogOptions
 	each    func(api.LogLine) error
 
-	events   chan logEvent
-	readers  sync.WaitGroup
-	merge    logMerge
-	begun    map[string]*logSource     // by run
-	latest   map[string]*logSource     // by log: the run that began last
-	attempts map[attemptKey]*logSource // by attempt: likewise
-	began    time.Time
-	more     bool          // the named tasks may run again
-	seen     string        // revision of the named tasks when they were last looked at
-	skipped  int           // how often it has not changed since
-	anyRead  bool          // a source could be read, so faults are sent between its lines
-	faults   []api.LogLine // not sent yet: if no source can be read, they are the error
+	events     chan logEvent
+	readers    sync.WaitGroup
+	merge      logMerge
+	queue      []*logSource              // the sources that wait for their turn
+	width      int                       // how many sources are read at once
+	begun      map[string]*logSource     // by run
+	latest     map[string]*logSource     // by log: the run that began last
+	attempts   map[attemptKey]*logSource // by attempt: likewise
+	isOverfull bool                      // the caller was told that it follows too many sources
+	began      time.Time
+	more       bool          // the named tasks may run again
+	seen       string        // revision of the named tasks when they were last looked at
+	skipped    int           // how often it has not changed since
+	anyRead    bool          // a source could be read, so faults are sent between its lines
+	mayFail    bool          // some fault is more than a note
+	faults     []api.LogLine // not sent yet: if no source can be read, they are the error
 }
 
 // A logEvent is a line of a source, or its end. If it is neither, it says that the node of the source has responded.
@@ -64,20 +68,20 @@ func (ls *LogServer) newLogReader(catalog logCatalog, o api.LogOptions, each fun
 	return &logReader{
 		catalog: catalog, node: ls.state.Config.Name, options: o, each: each,
 		events: make(chan logEvent), begun: map[string]*logSource{}, latest: map[string]*logSource{},
-		attempts: map[attemptKey]*logSource{}, began: time.Now(),
+		attempts: map[attemptKey]*logSource{}, began: time.Now(), width: maxSources,
 	}
 }
 
 // resolve is [logCatalog.list], and notes whether there may be more sources later.
-func (r *logReader) resolve(strict bool) (tasks []logTask, err error) {
-	tasks, r.more, err = r.catalog.list(strict)
+func (r *logReader) resolve(ctx context.Context, strict bool) (tasks []logTask, err error) {
+	tasks, r.more, err = r.catalog.list(ctx, strict)
 	return tasks, err
 }
 
 // read finds the sources, and passes their lines to the caller.
 func (r *logReader) read(ctx context.Context) error {
 	r.seen = r.catalog.revision()
-	tasks, err := r.resolve(true)
+	tasks, err := r.resolve(ctx, true)
 	if err != nil {
 		return err
 	}
@@ -97,7 +101,7 @@ func (r *logReader) read(ctx context.Context) error {
 
 // run passes lines to the caller until there are no more.
 func (r *logReader) run(ctx context.Context, tasks []logTask) error {
-	if err := r.begin(ctx, tasks); err != nil {
+	if err := r.begin(tasks); err != nil {
 		return err
 	}
 	timer := time.NewTimer(0)
@@ -112,6 +116,7 @@ func (r *logReader) run(ctx context.Context, tasks []logTask) error {
 		if err := r.takePending(ctx); err != nil {
 			return err
 		}
+		r.openQueued(ctx)
 		first, wait := r.merge.next(time.Now())
 		if first != nil {
 			if err := r.show(first); err != nil {
@@ -199,8 +204,13 @@ func (r *logReader) take(ctx context.Context, e logEvent) error {
 		return r.reached()
 	case code == api.TaskNotFound && s.task.spare:
 		return nil
-	case code == api.TaskNotFound && !s.answered && r.catalog.follows(s.task):
-		return r.startNext(ctx, s)
+	case code == api.TaskNotFound && !s.answered && !s.task.hasEnded && r.catalog.follows(s.task):
+		return r.startNext(ctx, s, rpc.AsError(e.err))
+	case code == api.TooMany && !s.answered && !r.options.Follow && len(r.merge.open) > 0:
+		// Other callers use the streams of this node too.
+		r.width = len(r.merge.open)
+		r.queue = slices.Insert(r.queue, 0, s)
+		return nil
 	case code == api.NodeUnreachable:
 		s.away, e.err = true, unreachable()
 	}

@@ -2,10 +2,10 @@ package requests
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -14,30 +14,38 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/internal/events"
-	"github.com/exitae337/orchestergo/peer/internal/rpc"
-	"github.com/exitae337/orchestergo/runtime"
 )
 
-// logHeartbeat is how often a node that serves a log sends an empty response, to show that it is alive.
-const logHeartbeat = rpc.Timeout / 4
+// This file finds the attempts whose logs a caller has asked for.
 
-// searchHeartbeats is for how many heartbeats of a node that searches its log the lines of other nodes wait: 30 s.
-const searchHeartbeats = int(30 * time.Second / logHeartbeat)
-
-// logTask is an attempt whose logs are asked for or, without an id, a node whose request log is.
+// logTask is an attempt whose logs are asked for or, without an id, a node whose logs are.
 type logTask struct {
 	id          api.TaskID
 	incarnation int64
 	state       api.TaskState
-	run         string       // see runOf; "" if there is nothing to read
-	log         string       // see logOf; "" if it is not known
-	started     time.Time    // when the run began, if log is set
-	nodes       []api.NodeID // that may have its logs
-	name        string       // of the node, if it is known
-	alive       bool         // one of them is alive
-	spare       bool         // it is no fault if its logs are gone: it is not wanted any more, or the next attempt is about to run
-	soon        bool         // it is about to run for the first time
+	run         string    // see runOf; "" if there is nothing to read
+	log         string    // see logOf; "" if it is not known
+	started     time.Time // when the run began, if log is set
+	hasEnded    bool      // the log does not grow any more
+	soon        bool      // it is about to run for the first time
+	tail        *int      // replaces the caller's tail, which it shares with other attempts
+
+	node          api.NodeID // on which it ran; "" if that is not known
+	name          string     // of that node
+	mayBeAnywhere bool       // its node is not known, or other nodes have copies
+	alive         bool       // a node that may have its log is alive
+
+	spare    bool // it is not a current attempt, so it is no fault if its log is gone
+	excused  bool // its log is expected to be missing
+	isResult bool // its log is the result of a batch task, which is wrong without its beginning
 }
+
+func (t logTask) slot() record.SlotKey {
+	return record.SlotKey{Job: t.id.Job, Incarnation: t.incarnation, Slot: t.id.Index}
+}
+
+// isRequired reports whether the caller's logs are incomplete without those of t.
+func (t logTask) isRequired() bool { return t.id.Job != "" && t.run != "" && !t.spare && !t.excused }
 
 // taskLogs is the logCatalog of the output of some jobs and tasks, or of a project.
 type taskLogs struct {
@@ -45,6 +53,8 @@ type taskLogs struct {
 	project string       // names are its jobs as of the last list, unless it is ""
 	names   []api.TaskID // Index -1 is a whole job
 	options api.LogOptions
+
+	silentNodes sync.Map // the IDs of the nodes that have failed to respond
 }
 
 func (l *taskLogs) revision() string {
@@ -58,90 +68,106 @@ func (l *taskLogs) revision() string {
 	return b.String()
 }
 
-// read fails as soon as the job of t has left the projects of a deploy token. The logs of other jobs continue.
-func (l *taskLogs) read(ctx context.Context, t logTask, o api.LogOptions, each func(*api.LogLine) error) error {
-	who := api.CallerOf(ctx)
-	if who.Role != api.DeployRole {
-		return l.server.readLog(ctx, t, o, each)
-	}
-
-	checked := "" // the job's revision at the last check, since a snapshot costs too much for each line
-	return l.server.readLog(ctx, t, o, func(line *api.LogLine) error {
-		if revision := l.server.state.Revisions.Of(t.id.Job); revision != checked {
-			checked = revision
-			if j := l.server.state.View().Job(t.id.Job); j != nil && !j.Removed && !who.Has(j.Spec) {
-				return who.MayHave(j.Spec)
-			}
-		}
-		return each(line)
-	})
-}
-
 // follows is true unless the caller has named the attempt t by its epoch.
 func (l *taskLogs) follows(t logTask) bool { return !slices.Contains(l.names, t.id) }
 
 func (*taskLogs) newSince() time.Time { return time.Time{} }
 
 func (*taskLogs) tooMany(n int) *api.Error {
-	return api.Errorf(api.TooLarge, "logs can be read from only %d of %d tasks at once: specify fewer tasks", maxSources, n)
+	return api.Errorf(api.TooLarge, "only %d of %d running tasks can be followed at once: specify fewer tasks", maxSources, n)
 }
 
-func (l *taskLogs) list(strict bool) (tasks []logTask, more bool, err error) {
+func (l *taskLogs) list(ctx context.Context, strict bool) ([]logTask, bool, error) {
 	s := l.server.state
-	s.Read(func(c *core.Core) { tasks, more, err = l.listIn(c.World(time.Now()), s.Tracker(c), strict) })
-	return tasks, more, err
+	var found logList
+	var err error
+	s.Read(func(c *core.Core) { err = l.listIn(c.World(time.Now()), s.Tracker(c), strict, &found) })
+	if err != nil {
+		return nil, false, err
+	}
+
+	// Whoever follows the logs reads later attempts as they begin, so earlier ones matter only in the first list.
+	if strict && len(found.pasts) > 0 && l.options.Tail != 0 {
+		found.tasks = append(found.tasks, l.findEarlier(ctx, found.pasts, found.tasks)...)
+		if l.options.Tail > 0 {
+			l.shareTail(ctx, found.tasks)
+		}
+	}
+	return found.tasks, found.more, nil
 }
 
-// listIn is list with a snapshot, and the earlier attempts of slots that belong to it.
-func (l *taskLogs) listIn(w *world.World, tracker *events.Tracker, strict bool) (_ []logTask, more bool, _ error) {
+// listIn adds the attempts that a snapshot and its tracker know to the list.
+func (l *taskLogs) listIn(w *world.World, tracker *events.Tracker, strict bool, out *logList) error {
 	if l.project != "" {
 		l.names = jobsOf(w, l.project)
 		if len(l.names) == 0 && strict {
-			return nil, false, projectNotFound(l.project)
+			return projectNotFound(l.project)
 		}
 	}
-	var out logList
-	var failed []logTask
+
 	for _, id := range l.names {
 		j, keys, err := namedSlots(w, id)
 		if err != nil && strict {
-			return nil, false, err
+			return err
 		}
 		for _, k := range keys {
-			t, err := findLogTask(w, tracker, j, k, id.Epoch)
-			if err != nil {
-				return nil, false, err
-			}
-			if k.Incarnation != j.Incarnation() { // an earlier run
-				t.spare = true
-				if t.run != "" {
-					out.add(t)
-				}
+			if id.Epoch == 0 {
+				l.addSlot(w, tracker, j, k, out)
 				continue
 			}
-			if id.Epoch != 0 {
-				out.add(t)
-				continue
+
+			if a := w.AssignmentOf(k); a == nil || a.RunEpoch() < id.Epoch {
+				return api.Errorf(api.TaskNotFound, "attempt %s does not exist yet", id)
 			}
-			current, err := currentLogs(w, tracker, j, k, t)
-			if err != nil {
-				return nil, false, err
-			}
-			out.add(current...)
-			if w.WantsSlot(j, k.Slot) && w.Condition(j, k) != world.Done {
-				more = true
-			}
-			if strict { // whoever follows the logs has read the attempts that fail later
-				failed = append(failed, failedLogs(w, tracker, j, k, l.options)...)
-			}
+			out.add(attemptLog(w, tracker, j, k, id.Epoch))
 		}
 	}
-	for _, t := range failed {
-		if len(out.tasks) < maxSources {
-			out.add(t)
-		}
+	return nil
+}
+
+// addSlot adds the logs that stand for a slot to the list.
+func (l *taskLogs) addSlot(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, out *logList) {
+	isBatch := j.Lifecycle().Batch
+	isCurrentRun := k.Incarnation == j.Incarnation()
+	a := w.AssignmentOf(k)
+	t := l.lastLog(w, j, k)
+	if t.run == "" && isCurrentRun {
+		t = logBefore(w, tracker, j, k, t)
 	}
-	return out.tasks, more, nil
+
+	// An old instance is a current attempt for as long as it serves. Of a batch task, it would repeat the rows of the new one.
+	old := w.RunningOldInstance(j, k)
+	hasOld := old != nil && isCurrentRun && (!isBatch || t.run == "")
+	isForgotten := t.spare && !t.alive && (a == nil || !mayHaveLogs(w, t.node, a.FinishedAt))
+	isWorthListing := t.run != "" && !isForgotten || t.run == "" && isCurrentRun && !hasOld
+	if hasOld {
+		out.add(oldInstanceLog(w, k, old))
+	}
+	if isWorthListing {
+		out.add(t)
+	}
+
+	if isCurrentRun && w.WantsSlot(j, k.Slot) && w.Condition(j, k) != world.Done {
+		out.more = true
+	}
+	if a != nil && a.RunEpoch() > 1 && (!isBatch || l.options.Grep != "") {
+		out.addPast(k, slotPast{epoch: a.RunEpoch(), remembered: slices.Clone(tracker.EarlierAttempts(k))})
+	}
+}
+
+// lastLog returns the last attempt at a slot, and says how much the caller needs it.
+func (l *taskLogs) lastLog(w *world.World, j *record.Job, k record.SlotKey) logTask {
+	a := w.AssignmentOf(k)
+	t := assignmentLog(w, j, k, a)
+
+	isPaused := j.Stopped && !j.Lifecycle().Global && k.Slot < j.Replicas()
+	t.spare = k.Incarnation != j.Incarnation() || !w.WantsSlot(j, k.Slot) && !isPaused
+
+	// A service that exited days ago, or a migration among the other jobs of its project, must not fail every later request.
+	isAmongOthers := len(l.names) > 1 && j.Spec.Project() != ""
+	isExpired := t.hasEnded && hasExpired(w, a.FinishedAt)
+	t.excused = !j.KeepsLogs() || isExpired && (!t.isResult || isAmongOthers)
+	return t
 }
 
 func projectNotFound(name string) error {
@@ -152,67 +178,25 @@ func projectNotFound(name string) error {
 type logList struct {
 	tasks []logTask
 	seen  map[attemptKey]bool
+	pasts map[record.SlotKey]slotPast // the slots whose earlier attempts are wanted too
+	more  bool                        // some task may run again
 }
 
-func (l *logList) add(more ...logTask) {
+func (l *logList) add(t logTask) {
 	if l.seen == nil {
 		l.seen = map[attemptKey]bool{}
 	}
-	for _, t := range more {
-		if !l.seen[t.attempt()] {
-			l.seen[t.attempt()] = true
-			l.tasks = append(l.tasks, t)
-		}
+	if !l.seen[t.attempt()] {
+		l.seen[t.attempt()] = true
+		l.tasks = append(l.tasks, t)
 	}
 }
 
-// currentLogs returns the logs that a slot stands for: that of its last attempt t, or of the one before if t has not
-// begun, and that of an earlier instance which still serves.
-func currentLogs(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, t logTask) ([]logTask, error) {
-	if t.run == "" {
-		before, err := logTaskBefore(w, tracker, j, k, t)
-		if err != nil {
-			return nil, err
-		}
-		t = before
+func (l *logList) addPast(k record.SlotKey, past slotPast) {
+	if l.pasts == nil {
+		l.pasts = map[record.SlotKey]slotPast{}
 	}
-	e := w.RunningOldInstance(j, k)
-	switch {
-	case e == nil:
-		return []logTask{t}, nil
-	case t.run == "": // an attempt that has not begun has no logs
-		return []logTask{earlierLog(w, k, e)}, nil
-	}
-	return []logTask{t, earlierLog(w, k, e)}, nil
-}
-
-// failedLogs returns the failed attempts at a slot that are read besides the last attempt. A search has all that this node remembers.
-// Otherwise it is only the latest, and only if the job was rolled back: then what runs does not show what went wrong.
-func failedLogs(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, o api.LogOptions) (out []logTask) {
-	a := w.AssignmentOf(k)
-	if a == nil || o.Tail == 0 || o.Grep == "" && j.Rollback == nil {
-		return nil
-	}
-	var epochs []uint64
-	for _, earlier := range tracker.EarlierAttempts(k) {
-		if earlier.Ended == string(api.Failed) {
-			epochs = append(epochs, earlier.Epoch)
-		}
-	}
-	if o.Grep == "" {
-		epochs = epochs[max(0, len(epochs)-1):]
-	}
-	// This node may have started since, or have heard of the next attempt before it heard of the failure.
-	if j.Rollback != nil && j.Rollback.CausedBy(k) && a.Hash == j.Hash && a.RunEpoch() > 1 {
-		epochs = append(epochs, a.RunEpoch()-1)
-	}
-	for _, epoch := range epochs {
-		if t, err := findLogTask(w, tracker, j, k, epoch); err == nil && t.run != "" {
-			t.spare = true
-			out = append(out, t)
-		}
-	}
-	return out
+	l.pasts[k] = past
 }
 
 // jobsOf returns the jobs of a project, by name.
@@ -245,64 +229,79 @@ func namedSlots(w *world.World, id api.TaskID) (*record.Job, []record.SlotKey, e
 	return j, keys, nil
 }
 
-// findLogTask returns the last attempt at a slot or, if epoch is not 0, the one of that epoch.
-func findLogTask(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, epoch uint64) (logTask, error) {
-	t := logTask{
-		id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: epoch}, incarnation: k.Incarnation, state: api.Pending,
-		spare: epoch == 0 && !w.WantsSlot(j, k.Slot),
+// assignmentLog returns the attempt in a slot's record, which may be nil.
+func assignmentLog(w *world.World, j *record.Job, k record.SlotKey, a *record.Assignment) logTask {
+	t := logTask{id: api.TaskID{Job: k.Job, Index: k.Slot}, incarnation: k.Incarnation, state: api.Pending, isResult: j.Lifecycle().Batch}
+	if a == nil || !a.Accepted() {
+		return t
 	}
-	a := w.AssignmentOf(k)
-	switch {
-	case epoch != 0 && (a == nil || a.RunEpoch() < epoch):
-		return t, api.Errorf(api.TaskNotFound, "attempt %s does not exist yet", t.id)
-	case a == nil || !a.Accepted():
-		return t, nil
-	case epoch == 0 || epoch == a.RunEpoch():
-		t.id.Epoch = a.RunEpoch()
-		t.state = a.State
-		t.nodes = []api.NodeID{a.Owner()}
-		if a.ContainerID != "" {
-			t.run = runOf(a.Owner(), a.ContainerID, a.StartedAt)
-			t.log = logOf(a.Owner(), a.ContainerID)
-			t.started = a.StartedAt
-		}
-	default:
-		t.run, t.nodes = t.id.String(), whoHad(w, tracker, k, epoch)
+
+	t.id.Epoch = a.RunEpoch()
+	t.state = a.State
+	t.hasEnded = a.State.Final()
+	t.node = a.Owner()
+	t.name = w.NameOf(t.node)
+	t.mayBeAnywhere = t.hasEnded && j.CopiesOutput()
+	t.alive = t.mayBeAnywhere || w.Node(t.node).Alive
+	if a.ContainerID != "" {
+		t.run = runOf(t.node, a.ContainerID, a.StartedAt)
+		t.log = logOf(t.node, a.ContainerID)
+		t.started = a.StartedAt
 	}
-	if len(t.nodes) == 1 {
-		t.name = w.NameOf(t.nodes[0])
-	}
-	t.alive = slices.ContainsFunc(t.nodes, func(id api.NodeID) bool { return w.Node(id).Alive })
-	return t, nil
+	return t
 }
 
-// logTaskBefore returns the attempt before t, which has not run yet. What a task wrote before it crashed can so be read at any time. If
+// attemptLog returns the attempt with the given epoch at a slot that has a record.
+func attemptLog(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, epoch uint64) logTask {
+	if a := w.AssignmentOf(k); a.RunEpoch() == epoch && !a.AwaitsRerun() {
+		t := assignmentLog(w, j, k, a)
+		t.id.Epoch = epoch
+		return t
+	}
+
+	t := assignmentLog(w, j, k, nil)
+	t.id.Epoch = epoch
+	t.run = t.id.String()
+	for _, a := range tracker.EarlierAttempts(k) {
+		if a.Epoch == epoch {
+			t.node = a.Node
+			t.name = w.NameOf(a.Node)
+		}
+	}
+	t.mayBeAnywhere = t.node == "" || j.CopiesOutput()
+	t.alive = t.mayBeAnywhere || w.Node(t.node).Alive
+	return t
+}
+
+// logBefore returns the attempt before t, which has not run yet. What a task wrote before it crashed can so be read at any time. If
 // there was none, it returns t.
-func logTaskBefore(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, t logTask) (logTask, error) {
+func logBefore(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, t logTask) logTask {
 	a := w.AssignmentOf(k)
 	if a == nil {
 		t.soon = w.WantsSlot(j, k.Slot) && status.WhyWaits(w, j, k) == nil
-		return t, nil
+		return t
 	}
+
 	last := a.RunEpoch() - 1
 	if all := tracker.EarlierAttempts(k); len(all) > 0 {
 		last = all[len(all)-1].Epoch
 	}
-	if last == 0 || last >= a.RunEpoch() {
-		t.soon = a.State.Live()
-		return t, nil
+	if last <= a.RerunAfter || last >= a.RunEpoch() {
+		t.soon = a.State.Live() || a.AwaitsRerun()
+		return t
 	}
-	before, err := findLogTask(w, tracker, j, k, last)
+
+	before := attemptLog(w, tracker, j, k, last)
 	before.spare = true
-	return before, err
+	return before
 }
 
-// earlierLog returns the log of the old instance that still serves a slot while its next attempt starts.
-func earlierLog(w *world.World, k record.SlotKey, e *record.OldInstance) logTask {
+// oldInstanceLog returns the log of the old instance that still serves a slot while its next attempt starts.
+func oldInstanceLog(w *world.World, k record.SlotKey, e *record.OldInstance) logTask {
 	return logTask{
 		id: api.TaskID{Job: k.Job, Index: k.Slot, Epoch: e.Epoch}, incarnation: k.Incarnation, state: api.Running,
 		run: runOf(e.Node, e.ContainerID, e.StartedAt), log: logOf(e.Node, e.ContainerID), started: e.StartedAt,
-		nodes: []api.NodeID{e.Node}, name: w.NameOf(e.Node), alive: w.Node(e.Node).Alive,
+		node: e.Node, name: w.NameOf(e.Node), alive: w.Node(e.Node).Alive,
 	}
 }
 
@@ -313,102 +312,3 @@ func runOf(node api.NodeID, container string, started time.Time) string {
 
 // logOf returns a name for the log of a container. All runs of the container write to it.
 func logOf(node api.NodeID, container string) string { return fmt.Sprint(node, " ", container) }
-
-// whoHad returns the node of an earlier attempt or, if this node does not remember it, every live node.
-func whoHad(w *world.World, tracker *events.Tracker, k record.SlotKey, epoch uint64) []api.NodeID {
-	for _, a := range tracker.EarlierAttempts(k) {
-		if a.Epoch == epoch {
-			return []api.NodeID{a.Node}
-		}
-	}
-	var all []api.NodeID
-	for id, n := range w.Nodes {
-		if n.Alive {
-			all = append(all, id)
-		}
-	}
-	slices.Sort(all)
-	return all
-}
-
-// readLog calls each with the lines of one attempt, from the first of its nodes that has them. It
-// calls each with nil if that node answers before it has a line, and while it searches what there is:
-// then the lines of other nodes should wait, as they may be later ones.
-func (ls *LogServer) readLog(ctx context.Context, t logTask, o api.LogOptions, each func(*api.LogLine) error) error {
-	for _, node := range t.nodes {
-		begun, silent := false, 0
-		err := ls.readLogOf(ctx, node, t, o, func(l *api.LogLine) error {
-			silent++
-			if l != nil {
-				silent = 0
-			} else if begun && (o.Grep == "" || o.Follow || silent > searchHeartbeats) {
-				return nil
-			}
-			begun = true
-			return each(l)
-		})
-		if err == nil || begun || ctx.Err() != nil || len(t.nodes) == 1 {
-			return err
-		}
-	}
-	return api.Errorf(api.TaskNotFound, "no live node has logs of %s", t.id)
-}
-
-// serveLogs sends the log of one of this node's own attempts.
-func (ls *LogServer) serveLogs(ctx context.Context, req rpc.LogsRequest, send func(rpc.LogsResponse) error) (rpc.LogsResponse, error) {
-	return sendLines(ctx, req, ls.localLogs, send)
-}
-
-// sendLines sends the lines that read finds for req, with a heartbeat every logHeartbeat.
-func sendLines[Req any](
-	ctx context.Context, req Req, read func(context.Context, Req, func(api.LogLine) error) error, send func(rpc.LogsResponse) error,
-) (rpc.LogsResponse, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	// Sending is full while a response is sent, and stopped is closed after the last heartbeat.
-	sending, stopped := make(chan struct{}, 1), make(chan struct{})
-	defer func() {
-		cancel()
-		<-stopped
-	}()
-	sendOne := func(resp rpc.LogsResponse) error {
-		select {
-		case sending <- struct{}{}:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-		defer func() { <-sending }()
-		return send(resp)
-	}
-	go func() {
-		defer close(stopped)
-		tick := time.NewTicker(logHeartbeat)
-		defer tick.Stop()
-		for ctx.Err() == nil {
-			select {
-			case <-ctx.Done():
-			case <-tick.C:
-				_ = sendOne(rpc.LogsResponse{}) // if this fails, the next line does too
-			}
-		}
-	}()
-	return rpc.LogsResponse{}, read(ctx, req, func(l api.LogLine) error { return sendOne(rpc.LogsResponse{Line: &l}) })
-}
-
-// localLogs reads the logs of one of this node's own containers.
-func (ls *LogServer) localLogs(ctx context.Context, req rpc.LogsRequest, each func(api.LogLine) error) error {
-	id := api.TaskID{Job: req.Job, Index: req.Slot, Epoch: req.Epoch}
-	driver, container := ls.state.Container(record.SlotKey{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot}, req.Epoch)
-	if ls.state.Drivers[driver] == nil {
-		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of task %s", ls.state.Config.Name, id)
-	}
-	err := ls.state.Drivers[driver].Logs(ctx, container, req.Options, func(l api.LogLine) error {
-		l.Task = id.Slot()
-		l.Epoch = id.Epoch
-		l.Node = ls.state.Config.Name
-		return each(l)
-	})
-	if errors.Is(err, runtime.ErrNotFound) {
-		return api.Errorf(api.TaskNotFound, "node %s no longer has logs of task %s", ls.state.Config.Name, id)
-	}
-	return err
-}

@@ -19,23 +19,31 @@ type attemptKey struct {
 func (t logTask) attempt() attemptKey { return attemptKey{t.id, t.incarnation} }
 
 // begin starts to read the runs that exist when the caller asks.
-func (r *logReader) begin(ctx context.Context, tasks []logTask) error {
-	var waiting []logTask
+func (r *logReader) begin(tasks []logTask) error {
+	var waiting, runs []logTask
 	for _, t := range tasks {
 		if t.run == "" {
 			waiting = append(waiting, t)
-		} else if len(r.begun) < maxSources {
-			if err := r.start(ctx, t, r.options); err != nil {
-				return err
-			}
+		} else {
+			runs = append(runs, t)
 		}
 	}
-	if n := len(tasks) - len(waiting); n > maxSources {
-		r.anyRead = true
-		if err := r.fault(logTask{id: tasks[0].id, name: r.node}, r.catalog.tooMany(n)); err != nil {
+
+	// In this order, the lines are sorted by time unless more than maxSources runs overlap.
+	slices.SortStableFunc(runs, func(a, b logTask) int { return a.started.Compare(b.started) })
+	for _, t := range runs {
+		o := r.options
+		if t.tail != nil {
+			o.Tail = *t.tail
+		}
+		if err := r.start(t, o); err != nil {
 			return err
 		}
 	}
+	if err := r.checkFollowable(); err != nil {
+		return err
+	}
+
 	if len(waiting) == 0 || r.options.Follow && r.more {
 		return nil
 	}
@@ -48,17 +56,23 @@ func (r *logReader) begin(ctx context.Context, tasks []logTask) error {
 	return r.fault(t, api.Errorf(api.TaskNotFound, "%s", why).WithHint("for details, run: orch explain %s", t.id))
 }
 
-// startNext reads the run that has followed that of s, whose container has gone since the caller asked. If there
-// is none yet, there is nothing to read.
-func (r *logReader) startNext(ctx context.Context, s *logSource) error {
-	tasks, err := r.resolve(false)
+// startNext reads the run that has followed that of s, whose container has gone since the caller asked. If there is none yet, and the
+// caller does not wait for it, the cause is a fault.
+func (r *logReader) startNext(ctx context.Context, s *logSource, cause *api.Error) error {
+	tasks, err := r.resolve(ctx, false)
 	if err != nil {
 		return err
 	}
+
+	isCurrent := false
 	for _, t := range tasks {
-		if t.id.Slot() == s.task.id.Slot() && t.run != "" && r.begun[t.run] == nil {
-			return r.start(ctx, t, r.options)
+		if t.slot() == s.task.slot() && t.run != "" && r.begun[t.run] == nil {
+			return r.start(t, r.options)
 		}
+		isCurrent = isCurrent || t.run == s.task.run
+	}
+	if isCurrent && !r.options.Follow {
+		return r.fault(s.task, cause)
 	}
 	return r.reached()
 }
@@ -73,7 +87,7 @@ func (r *logReader) startNew(ctx context.Context) error {
 		return nil // a thousand readers should not take the node's lock for nothing
 	}
 	r.seen, r.skipped = now, 0
-	tasks, err := r.resolve(false)
+	tasks, err := r.resolve(ctx, false)
 	if err != nil {
 		return err
 	}
@@ -83,20 +97,37 @@ func (r *logReader) startNew(ctx context.Context) error {
 			r.attempts[t.attempt()] = old
 		}
 		unread := old == nil || old.away && t.alive
-		if t.run == "" || len(r.merge.open) >= maxSources || !unread {
+		if t.run == "" || !unread {
 			continue
 		}
 
 		before := r.sourceBefore(t)
-		if old == nil && slices.Contains(r.merge.open, before) {
+		if old == nil && (slices.Contains(r.merge.open, before) || slices.Contains(r.queue, before)) {
 			r.seen = "" // look again soon
 			continue
 		}
-		if err := r.start(ctx, t, r.optionsAfter(before, t)); err != nil {
+		if err := r.start(t, r.optionsAfter(before, t)); err != nil {
 			return err
 		}
 	}
-	return nil
+	return r.checkFollowable()
+}
+
+// checkFollowable tells the caller once if it follows so many sources without an end that some never get their turn.
+func (r *logReader) checkFollowable() error {
+	endless := 0
+	for _, s := range slices.Concat(r.merge.open, r.queue) {
+		if !s.task.hasEnded {
+			endless++
+		}
+	}
+	if !r.options.Follow || endless <= maxSources || r.isOverfull {
+		return nil
+	}
+
+	r.isOverfull = true
+	r.anyRead = true
+	return r.fault(logTask{name: r.node}, r.catalog.tooMany(endless))
 }
 
 // sourceBefore returns the source that has last read the log of t, or nil.
@@ -143,9 +174,9 @@ func (r *logReader) laterOptions() api.LogOptions {
 	return o
 }
 
-// start starts to read one run. If its node is dead, it says so at once.
-func (r *logReader) start(ctx context.Context, t logTask, o api.LogOptions) error {
-	s := &logSource{task: t, taken: make(chan struct{}, 1), until: time.Now().Add(sourceWait)}
+// start queues one run for reading. If its node is dead, it says so at once.
+func (r *logReader) start(t logTask, o api.LogOptions) error {
+	s := &logSource{task: t, options: o, taken: make(chan struct{}, 1)}
 	if old := r.sourceBefore(t); old != nil {
 		s.resumed, s.last = r.begun[t.run] != nil, old.last
 	}
@@ -156,14 +187,35 @@ func (r *logReader) start(ctx context.Context, t logTask, o api.LogOptions) erro
 	}
 	if !t.alive {
 		s.away = true
-		if t.spare {
-			return nil
-		}
 		return r.fault(t, unreachable())
 	}
+
+	if len(r.queue) >= maxSources {
+		s.earliest = t.started.Add(-startNoted)
+	}
+	r.queue = append(r.queue, s)
+	return nil
+}
+
+// openQueued begins to read the sources whose turn has come.
+func (r *logReader) openQueued(ctx context.Context) {
+	for len(r.queue) > 0 && len(r.merge.open) < r.width {
+		r.open(ctx, r.queue[0])
+		r.queue[0] = nil
+		r.queue = r.queue[1:]
+	}
+}
+
+// open begins to read one source.
+func (r *logReader) open(ctx context.Context, s *logSource) {
+	s.until = time.Now().Add(firstWait)
+	if r.options.Follow {
+		s.until = time.Now().Add(sourceWait)
+	}
+
 	r.merge.open = append(r.merge.open, s)
 	r.readers.Go(func() {
-		err := r.catalog.read(ctx, t, o, func(l *api.LogLine) error {
+		err := r.catalog.read(ctx, s.task, s.options, func(l *api.LogLine) error {
 			if l != nil && s.read.Add(1) > 1 {
 				if err := s.awaitTaken(ctx); err != nil {
 					return err
@@ -176,7 +228,6 @@ func (r *logReader) start(ctx context.Context, t logTask, o api.LogOptions) erro
 		}
 		_ = r.send(ctx, logEvent{source: s, end: true, err: err}) // if it fails, the caller is gone
 	})
-	return nil
 }
 
 // awaitTaken waits until the reader has taken the last line.

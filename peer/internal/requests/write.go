@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/peer/internal/state"
@@ -194,9 +195,13 @@ func (rq *Requests) RestartTaskWith(ctx context.Context, id string, o api.TaskRe
 		return api.Task{}, err
 	}
 	t, err := rq.Task(ctx, id)
-	switch {
-	case err != nil:
+	if err != nil {
 		return api.Task{}, err
+	}
+
+	switch queued, err := rq.rerun(ctx, t); {
+	case err != nil || queued != nil:
+		return orZero(queued), err
 	case t.State == api.Lost:
 		return api.Task{}, api.Errorf(api.NodeUnreachable, "node %s, which ran %s, is unreachable", t.NodeName, t.Attempt)
 	case t.Node == "":
@@ -205,4 +210,34 @@ func (rq *Requests) RestartTaskWith(ctx context.Context, id string, o api.TaskRe
 	req := rpc.AttemptRequest{Job: t.Job, Incarnation: t.Life, Slot: t.Index, Epoch: t.Epoch, StopTimeout: o.StopTimeout}
 	resp, err := rpc.RestartTask.Call(ctx, rq.state.RPC, t.Node, req)
 	return orZero(resp.Task), err
+}
+
+// rerun queues a batch task again if it has finished or is lost, and returns it in that state. Otherwise it returns nil.
+func (rq *Requests) rerun(ctx context.Context, t api.Task) (*api.Task, error) {
+	if !rq.state.View().Job(t.Job).Lifecycle().Batch {
+		return nil, nil
+	}
+	lock, err := rq.state.LockTopic(ctx, record.JobTopic(t.Job))
+	if err != nil {
+		return nil, err
+	}
+
+	// The task is described before the write, since its next attempt may have begun by the end of that.
+	var queued *api.Task
+	key := record.SlotKey{Job: t.Job, Incarnation: t.Life, Slot: t.Index}
+	_, err = rq.state.WriteLocked(ctx, lock, "task "+t.ID, func(c *core.Core, now time.Time) ([]gossip.Record, error) {
+		queued = nil
+		next, err := c.Editor().Rerun(key, api.CallerOf(ctx), now)
+		if next == nil {
+			return nil, err
+		}
+
+		queued = new(status.QueuedTask(c.World(now), c.Table.Job(t.Job), next))
+		encoded, err := next.Record(now)
+		return []gossip.Record{encoded}, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return queued, nil
 }

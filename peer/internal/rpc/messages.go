@@ -251,6 +251,11 @@ type NodesResponse struct {
 	Nodes []api.Node `json:"nodes,omitempty"`
 }
 
+// ContainersRequest has the jobs that [Containers] asks about. None means all, and a node of 0.9.0 always lists all.
+type ContainersRequest struct {
+	Jobs []string `json:"jobs,omitempty"`
+}
+
 // ContainersResponse is a response to [Containers].
 type ContainersResponse struct {
 	Containers []api.Container `json:"held,omitempty"`
@@ -313,14 +318,18 @@ type LogsRequest struct {
 	Slot        int            `json:"slot,omitempty"`
 	Options     api.LogOptions `json:"logs,omitzero"`
 	Epoch       uint64         `json:"epoch,omitempty"`
+	Node        api.NodeID     `json:"ran_on,omitempty"`     // on which the attempt ran, if that is known
+	Batches     bool           `json:"batches,omitempty"`    // the responses may have Lines
+	FromStart   bool           `json:"from_start,omitempty"` // the caller wants a fault if the beginning of the log was dropped
 }
 
 func (r LogsRequest) follows() bool { return r.Options.Follow }
 
 // LogsResponse is a response to [Logs] or [GrepLogs]. One without a line shows that the node is alive.
 type LogsResponse struct {
-	Last bool         `json:"last,omitempty"` // read from the head of the last frame: handlers do not set it
-	Line *api.LogLine `json:"line,omitempty"`
+	Last  bool         `json:"last,omitempty"` // read from the head of the last frame: handlers do not set it
+	Line  *api.LogLine `json:"line,omitempty"`
+	Lines []byte       `json:"lines,omitempty"` // several lines in place of Line, see package logcodec
 }
 
 // StatsRequest has the jobs that [Stats] asks about. None means all.

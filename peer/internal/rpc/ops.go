@@ -94,7 +94,7 @@ var (
 	// Nodes lists the nodes as one of them sees them.
 	Nodes = Op[Empty, NodesResponse]{name: "nodes", protocol: readProtocol}
 	// Containers lists the containers of a node's tasks.
-	Containers = Op[Empty, ContainersResponse]{name: "containers", protocol: readProtocol}
+	Containers = Op[ContainersRequest, ContainersResponse]{name: "containers", protocol: readProtocol}
 	// Compose lists the containers that docker compose has on a node's machine.
 	Compose = Op[Empty, ComposeResponse]{name: "compose", protocol: readProtocol}
 	// Usage returns the processor time and memory that a node's machine uses.
@@ -113,7 +113,7 @@ var (
 	AuctionRecord = Op[AuctionRequest, AuctionResponse]{name: "sheet", protocol: readProtocol}
 	// Auctions lists the auctions of a slot whose records a node has.
 	Auctions = Op[SlotRequest, AuctionsResponse]{name: "auctions", protocol: readProtocol}
-	// Logs streams the log of one attempt from the node that ran it.
+	// Logs streams the log of one attempt from the node that ran it, or from one with a copy.
 	Logs = Op[LogsRequest, LogsResponse]{name: "logs", protocol: logsProtocol, lasts: LogsRequest.follows}
 	// GrepLogs is Logs with a text to search for. Nodes of 0.9.0 call it by this name.
 	GrepLogs = Op[LogsRequest, LogsResponse]{name: "grep logs", protocol: logsProtocol, lasts: LogsRequest.follows}

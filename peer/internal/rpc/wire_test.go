@@ -105,7 +105,7 @@ func samples() []sample {
 		of(rpc.ListQuarantined, none, rpc.QuarantinedResponse{Jobs: []api.Aside{{Job: "web"}}}),
 		of(rpc.Digest, none, rpc.DigestResponse{Digest: &api.Digest{Records: 3}}),
 		of(rpc.Nodes, none, rpc.NodesResponse{Nodes: []api.Node{{Name: "a"}}}),
-		of(rpc.Containers, none, rpc.ContainersResponse{Containers: []api.Container{{ID: "c1"}}}),
+		of(rpc.Containers, rpc.ContainersRequest{}, rpc.ContainersResponse{Containers: []api.Container{{ID: "c1"}}}),
 		of(rpc.Compose, none, rpc.ComposeResponse{Containers: []api.ComposeContainer{{}}}),
 		of(rpc.Images, none,
 			rpc.ImagesResponse{Images: []runtime.ListedImage{{ID: "i", Tags: names, Digests: names, Size: 1, Jobs: names}}}),
@@ -140,6 +140,12 @@ func samples() []sample {
 		of(rpc.CPUTimes, rpc.CPUTimesRequest{Containers: []string{"c1"}},
 			rpc.CPUTimesResponse{Readings: []autoscale.Reading{{Container: "c1", Age: 9, CPU: 4}}}),
 		of(rpc.ExplainScaling, rpc.ScalingRequest{Job: "web"}, rpc.ScalingResponse{Scaling: &api.Autoscaling{CPU: 1500, Needed: 3}}),
+		of(rpc.Containers, rpc.ContainersRequest{Jobs: names}, rpc.ContainersResponse{}),
+		of(rpc.Logs, rpc.LogsRequest{Job: "sum", Node: "n", Batches: true, FromStart: true}, rpc.LogsResponse{Lines: []byte{0, 2, 0}}),
+		of(rpc.OfferLogCopies, rpc.LogCopiesRequest{Offers: []rpc.LogCopyOffer{{
+			ID:   rpc.LogCopyID{Job: "sum", Incarnation: 7, Slot: 1, Epoch: 2, Node: "n"},
+			Size: 9, Finished: at, Holders: []api.NodeID{"n"}, Offset: 6, Data: []byte("end"),
+		}}}, rpc.LogCopiesResponse{Received: []int{9}}),
 	}
 }
 

@@ -100,6 +100,14 @@ func (s *State) unlock() { s.mu.Unlock() }
 // Alive returns the ids of the other nodes that are alive, in order. It asks gossip and takes no lock.
 func (s *State) Alive() []string { return s.core.Peers.Alive() }
 
+// AliveIDs is [State.Alive] with the type of the API.
+func (s *State) AliveIDs() (ids []api.NodeID) {
+	for _, id := range s.Alive() {
+		ids = append(ids, api.NodeID(id))
+	}
+	return ids
+}
+
 // NameOf returns the name that a node has in the table, or its short id.
 func (s *State) NameOf(id api.NodeID) string {
 	s.lock()

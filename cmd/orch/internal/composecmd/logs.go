@@ -69,7 +69,7 @@ func newLogsCommand(s *session) *cobra.Command {
 
 // translate returns the options without Follow, and the jobs or the task whose logs are printed.
 func (l *logs) translate(p *project, services []string) (options jobops.Logs, names []string, _ error) {
-	tail := cmp.Or(l.tail, jobops.DefaultTail)
+	tail := cmp.Or(l.tail, "all")
 	if strings.HasPrefix(tail, "-") { // Docker takes any negative number for all
 		tail = "all"
 	}

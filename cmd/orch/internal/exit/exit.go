@@ -26,6 +26,7 @@ const (
 	Failed      = 6
 	Unreachable = 7
 	Forbidden   = 8
+	Incomplete  = 9   // orch logs lacks the lines of a current attempt
 	NoExec      = 125 // orch exec failed; the other codes are those of the command
 	Interrupted = 130
 )

@@ -18,25 +18,25 @@ func NewLogsCommand(env *console.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "logs JOB|TASK...",
 		Short: "Show the logs of jobs and tasks",
-		Long: `Show the logs of jobs and tasks. Lines from several tasks are sorted by time. Use web.0 for
-a task, or web.0@2 for an earlier attempt whose logs are still on its node.
-After a rollback, the logs of the failed attempts are included.
+		Long: `Show the logs of jobs and tasks. Lines from several tasks are sorted by time. A service's logs
+include all earlier attempts that the nodes still have. A batch task's log is that of its last
+attempt. Use web.0 for a task, or web.0@2 for one attempt.
 
 --grep prints only the lines that contain a string, and -n then counts matching lines. Each node
-searches its own logs, including attempts that failed in the last day. As with journalctl, a
+searches its own logs, including a batch task's earlier attempts. As with journalctl, a
 lowercase string matches any case: --grep error also finds ERROR.
 For regular expressions, pipe the output to grep:
-  orch logs -n all web | grep -E 'time=[0-9]{4}'
+  orch logs web | grep -E 'time=[0-9]{4}'
 
 --requests prints the access log instead: the requests that all nodes served for the jobs'
 domains, or for all domains if no job is given. -n then applies per node.
 The fields are: time, client, status, method, URL, duration, size, node, task, and error.
 
-Logs from unreachable nodes are omitted, with a note on stderr. Without --raw, colours are
-removed and other control characters are escaped.`,
+Missing logs get a note on stderr. If they belong to a current attempt, the exit code is 9,
+except with -f. Without --raw, colours are removed and other control characters are escaped.`,
 		Example: `  orch logs -f web
   orch logs -p shop
-  orch logs -n all --since 10m web.0
+  orch logs --since 10m web.0
   orch logs -f -p shop --grep "connection refused"
   orch logs --requests -f web`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -52,7 +52,7 @@ removed and other control characters are escaped.`,
 	}
 	f := cmd.Flags()
 	f.BoolVarP(&l.Follow, "follow", "f", false, "follow log output, including new attempts of the tasks, until Ctrl-C")
-	f.StringVarP(&l.Tail, "tail", "n", jobops.DefaultTail, "the last `N` lines of each task, or all")
+	f.StringVarP(&l.Tail, "tail", "n", "", "the last `N` lines of each task, or all (default: all, but 100 with -f)")
 	f.StringVar(&l.Since, "since", "", "lines since `TIME`: 10m (ago), 15:04, 2026-01-02T15:04, RFC 3339, or seconds since 1970")
 	f.StringVar(&l.Until, "until", "", "lines until `TIME` (same formats as --since)")
 	f.StringVar(&l.Grep, "grep", "", "show only lines that contain `TEXT`")

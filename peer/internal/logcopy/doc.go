@@ -1,0 +1,22 @@
+// Package logcopy keeps the output of finished batch tasks on three nodes, so that a result outlives the node that computed it.
+//
+// A copy is a file with the last MiB of an attempt's output. It never changes, and lies outside the table. The task's node makes the copy
+// when the task exits, and the core waits for up to a second before it reports the task as finished.
+//
+// # Placement
+//
+// Each copy ranks the nodes by rendezvous hashing, with the task's own node first. A node that has a copy offers it to the best live nodes
+// until three have it, and a reader asks the nodes in the same order. No record says where the copies are.
+//
+// An offer names the other holders, so that the receiver need not offer the copy itself. When a holder dies or restarts, and once an hour,
+// a node forgets what it knew and offers the copy again. Such an offer carries data only if the receiver lacks the copy.
+//
+// Only one request is on its way to each node, with at most 64 KiB of data, so that gossip does not queue behind copies on a slow link.
+//
+// # Deletion
+//
+// Each node deletes its copies by itself: when their job or run is gone, when a later attempt has ended, and, oldest first, when they
+// take more than their share of the disk.
+//
+// Files are not synced, because they are on other nodes too. A file that a power cut has damaged fails its checksum, and is deleted.
+package logcopy
