@@ -30,7 +30,7 @@ var (
 	// beforeSecret precedes other text that only a log omits: the reason in the action for a task, which can quote any error of an engine;
 	// the output of a hook or a credential helper; the arguments in a command that was given as one word; and the value of a setting with a
 	// telling name, which may contain spaces.
-	beforeSecret = regexp.MustCompile(`(attempt |report \S+)@\d+ \w+: |exited with code \d+: |docker-credential-\S+: [^:]+: |` +
+	beforeSecret = regexp.MustCompile(`(attempt |report \S+)@\d+ \w+: |exited with code \d+: |credential store failed: |` +
 		`(cannot run|exec:) \\?"[^\s"=]*[\s=]|(?i:(pass|password|passwd|secret|token)=)`)
 )
 

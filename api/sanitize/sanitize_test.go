@@ -23,7 +23,7 @@ func TestLogHookHidesPasswords(t *testing.T) {
 		"stop web.0: unhealthy: mysql -pMARK failed":                             "stop web.0: unhealthy",
 		"post_start failed: sh exited with code 1: MARK":                         "sh exited with code 1",
 		"backup exited with code 2: login as ann:MARK failed":                    "backup exited with code 2",
-		"docker-credential-pass: exit status 1: MARK":                            "exit status 1",
+		"the Docker credential store failed: MARK":                               "credential store failed",
 		`cannot run "mysql -pMARK": exec: "mysql -pMARK": not found in $PATH`:    `cannot run "mysql`,
 		`cannot run "PGPW=MARK": not found`:                                      "PGPW=",
 		"invalid option DB_PASSWORD=a MARK":                                      "DB_PASSWORD=",

@@ -27,10 +27,9 @@ known.io) echo '{"ServerURL":"known.io","Username":"helped","Secret":"s3cret"}';
 home.io) echo "{\"Username\":\"${HOME:+home}\",\"Secret\":\"s3cret\"}";;
 token.io) echo '{"Username":"<token>","Secret":"t0ken"}';;
 https://index.docker.io/v1/) echo '{"Username":"hub","Secret":"s3cret"}';;
-broken.io) echo 'the keychain is locked'; echo 'unlock it' >&2; exit 1;;
+broken.io) echo 'the keychain is locked'; exit 1;;
 words.io) echo 's3cret';;
-endless.io) head -c 100000 /dev/zero | tr '\0' ' '; echo '{"Username":"helped","Secret":"s3cret"}';;
-hung.io) exec sleep 1000;;
+hung.io) (while [ -e "$0" ]; do sleep 1; done) 2>&-; exit 1;;
 *) echo 'credentials not found in native keychain'; exit 1;;
 esac
 `
@@ -123,18 +122,18 @@ func TestCredentialHelpers(t *testing.T) {
 		{store, "nginx", "hub", ""},
 		{store, "none.io/a", "", ""},
 		{store + "," + auths, "empty.io/a", "", ""},
-		{store + "," + auths, "known.io/a", "file", ""},
+		{auths, "known.io/a", "file", ""},
+		{store + "," + auths, "known.io/a", "helped", ""},
 		{`"credHelpers":{"known.io":"test"},` + auths, "known.io/a", "helped", ""},
-		{`"credHelpers":{"none.io":"test"},` + auths, "none.io/a", "file", ""},
+		{`"credHelpers":{"none.io":"test"},` + auths, "none.io/a", "", ""},
 		{`"credHelpers":{"other.io":"test"}`, "known.io/a", "", ""},
 		{
 			`"credHelpers":{"known.io":"none"},` + store, "known.io/a", "",
-			"(no credentials: credential helper docker-credential-none from the Docker configuration was not found in the agent's PATH)",
+			`"docker-credential-none": executable file not found in $PATH)`,
 		},
-		{`"credsStore":"../test"`, "known.io/a", "", `(no credentials: invalid credential helper name "../test")`},
-		{store, "broken.io/a", "", "(no credentials: docker-credential-test: exit status 1: the keychain is locked unlock it)"},
-		{store, "words.io/a", "", "(no credentials: the output of docker-credential-test is too long or is not valid credentials JSON)"},
-		{store, "endless.io/a", "", "is too long or is not valid credentials JSON)"},
+		{store, "broken.io/a", "", "(no credentials: the Docker credential store failed: the keychain is locked)"},
+		{store, "words.io/a", "", "looking for beginning of value)"},
+		{`"auths":{"known.io":{"auth":"czNjcmV0"}}`, "known.io/a", "", "are not user:password in base64)"}, // s3cret
 	} {
 		testkit.Write(t, filepath.Join(dir, "config.json"), "{"+tt.config+"}")
 		spec := f.spec()
@@ -149,6 +148,7 @@ func TestCredentialHelpers(t *testing.T) {
 		}
 	}
 
+	testkit.Write(t, filepath.Join(dir, "config.json"), "{"+store+"}")
 	spec := f.spec()
 	spec.Image = "hung.io/a"
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)

@@ -288,7 +288,7 @@ func TestPull(t *testing.T) {
 		return *auth, err
 	}
 
-	write(`{"auths":{"https://index.docker.io/v1/":{"auth":"aHViOng="},"ghcr.io":{"auth":"dXNlcjpwYTpzcw=="}},"credsStore":"desktop"}`)
+	write(`{"auths":{"https://index.docker.io/v1/":{"auth":"aHViOng="},"ghcr.io":{"auth":"dXNlcjpwYTpzcw=="}}}`)
 	given, err := start(`{"status":"Pulling from a/b","id":"v1"}`,
 		`{"status":"Pulling fs layer","progressDetail":{},"id":"x"}`,
 		`{"status":"Downloading","progressDetail":{"current":1048576,"total":4194304},"id":"x"}`,
@@ -311,7 +311,7 @@ func TestPull(t *testing.T) {
 	given, err = start(`{"errorDetail":{"message":"denied: requested access"},"error":"pull access denied for a/b"}`)
 	if err == nil ||
 		!strings.HasSuffix(err.Error(),
-			"image ghcr.io/a/b:v1: pull access denied for a/b (no credentials: credential helper docker-credential-nosuch from the Docker configuration was not found in the agent's PATH)") {
+			`image ghcr.io/a/b:v1: pull access denied for a/b (no credentials: the Docker credential store failed: exec: "docker-credential-nosuch": executable file not found in $PATH)`) {
 		t.Errorf("Start: %v, want the registry's words and the helper", err)
 	}
 	if given.Username != "" {

@@ -16,17 +16,9 @@ import (
 // maxConfig bounds how much of docker's configuration file is read, in bytes.
 const maxConfig = 1 << 20
 
-// CLIConfig is the part of docker's config.json that the driver uses. docker login writes the credentials in it.
+// CLIConfig is the part of docker's config.json that the driver uses, apart from credentials.
 type CLIConfig struct {
-	Auths map[string]struct {
-		Auth          string `json:"auth"` // base64 of user:password
-		Username      string `json:"username"`
-		Password      string `json:"password"`
-		IdentityToken string `json:"identitytoken"`
-	} `json:"auths"`
-	CredsStore  string            `json:"credsStore"`
-	CredHelpers map[string]string `json:"credHelpers"`
-	Proxies     map[string]Proxy  `json:"proxies"` // by the address of an engine, or "default"
+	Proxies map[string]Proxy `json:"proxies"` // by the address of an engine, or "default"
 
 	CurrentContext string `json:"currentContext"`
 }
@@ -81,20 +73,18 @@ func configPath() (string, error) {
 	if dir := os.Getenv("DOCKER_CONFIG"); dir != "" {
 		return filepath.Join(dir, "config.json"), nil
 	}
-	home, err := HomeDir()
+	home, err := os.UserHomeDir()
 	return filepath.Join(home, ".docker", "config.json"), err
 }
 
-// HomeDir returns the home directory of the agent's user. Services of systemd have no $HOME.
-func HomeDir() (string, error) {
-	if home := os.Getenv("HOME"); home != "" {
-		return home, nil
+// setHome sets $HOME if it is missing, as it is for a service of systemd. Docker's configuration and its credential helpers need it.
+func setHome() {
+	if os.Getenv("HOME") != "" {
+		return
 	}
-	u, err := user.Current()
-	if err != nil {
-		return "", fmt.Errorf("cannot find the home directory: %w", err)
+	if u, err := user.Current(); err == nil { // otherwise reading the configuration reports the missing variable
+		_ = os.Setenv("HOME", u.HomeDir)
 	}
-	return u.HomeDir, nil
 }
 
 // Proxy is one entry of "proxies" in docker's config.json: the proxy settings that containers get as environment variables.

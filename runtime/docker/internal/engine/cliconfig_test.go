@@ -18,6 +18,7 @@ import (
 func TestConfigWithoutHome(t *testing.T) {
 	t.Setenv("DOCKER_CONFIG", "")
 	t.Setenv("HOME", "")
+	setHome()
 	u, err := user.Current()
 	if err != nil {
 		t.Skipf("this user has no entry in the system's list: %v", err)

@@ -56,6 +56,8 @@ type Conn struct {
 
 // New returns the Engine at host, or at DOCKER_HOST or the default socket if host is "". It does not connect yet.
 func New(host string) (*Engine, error) {
+	setHome()
+
 	e := &Engine{host: host, connecting: make(chan struct{}, 1)}
 	cli, err := e.NewClient()
 	if err != nil {

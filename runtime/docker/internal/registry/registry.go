@@ -3,9 +3,7 @@
 package registry
 
 import (
-	"cmp"
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"regexp"
@@ -196,84 +194,4 @@ func (r *Credentials) sharedCredentials(domain string) string {
 	encoded, _ := registrytypes.EncodeAuthConfig(registrytypes.AuthConfig{Username: l.Username,
 		Password: l.Password, ServerAddress: domain})
 	return encoded
-}
-
-// ownCredentials returns this node's credentials for the registry of an image, in the form
-// that the engine wants, or "" if there are none. They come from the credential helper for
-// that registry, from the file itself, or from the helper for all registries. The file is
-// read each time, so a login counts at once. An error says why credentials may be missing.
-func ownCredentials(ctx context.Context, image string) (string, error) {
-	ref, err := reference.ParseNormalizedNamed(image)
-	if err != nil {
-		return "", nil //nolint:nilerr // the engine reports that with a better message
-	}
-	c, err := engine.ReadCLIConfig()
-	if err != nil {
-		return "", err
-	}
-	domain := reference.Domain(ref)
-	auth, err := fromFile(c, domain)
-	if auth.Username+auth.IdentityToken == "" || helperFor(c, domain) != "" {
-		if helped, helpErr := askHelperFor(ctx, c, domain); helpErr != nil {
-			err = errors.Join(err, helpErr)
-		} else if helped.Password+helped.IdentityToken != "" {
-			auth = helped
-		}
-	}
-	if auth.Username+auth.IdentityToken == "" {
-		return "", err
-	}
-	encoded, encodeErr := registrytypes.EncodeAuthConfig(auth)
-	return encoded, errors.Join(err, encodeErr)
-}
-
-// fromFile returns the credentials for a registry that are stored in docker's configuration file itself, or the zero value.
-func fromFile(c engine.CLIConfig, domain string) (registrytypes.AuthConfig, error) {
-	for key, a := range c.Auths {
-		if api.RegistryName(key) != domain {
-			continue
-		}
-		out := registrytypes.AuthConfig{Username: a.Username, Password: a.Password, IdentityToken: a.IdentityToken, ServerAddress: key}
-		if a.Auth != "" {
-			plain, err := base64.StdEncoding.DecodeString(a.Auth)
-			user, password, ok := strings.Cut(string(plain), ":")
-			if err != nil || !ok {
-				return registrytypes.AuthConfig{}, fmt.Errorf("the credentials for %s are not user:password in base64", key)
-			}
-			out.Username = user
-			out.Password = strings.TrimRight(password, "\x00")
-		}
-		if out.Username != "" || out.IdentityToken != "" {
-			return out, nil
-		}
-	}
-	return registrytypes.AuthConfig{}, nil
-}
-
-// helperFor returns the name of the credential helper that docker's configuration has for this particular registry, or "".
-func helperFor(c engine.CLIConfig, domain string) string {
-	for key, name := range c.CredHelpers {
-		if api.RegistryName(key) == domain {
-			return name
-		}
-	}
-	return ""
-}
-
-// askHelperFor gets the credentials for a registry from its credential helper, or else from the helper for all registries. It returns
-// the zero value if there is no helper, or if the helper knows no credentials.
-func askHelperFor(ctx context.Context, c engine.CLIConfig, domain string) (registrytypes.AuthConfig, error) {
-	name := cmp.Or(helperFor(c, domain), c.CredsStore)
-	if name == "" {
-		return registrytypes.AuthConfig{}, nil
-	}
-	server := domain
-	if domain == "docker.io" {
-		server = "https://index.docker.io/v1/" // the name under which docker login stores it
-	}
-	auth, err := askHelper(ctx, name, server)
-	if errors.Is(err, errNoCredentials) {
-		return registrytypes.AuthConfig{}, nil
-	}
-	return auth, err
 }
