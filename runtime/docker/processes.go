@@ -1,7 +1,6 @@
 package docker
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"io/fs"
@@ -10,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/prometheus/procfs"
 
 	"github.com/exitae337/orchestergo/runtime/fence"
 )
@@ -53,15 +54,10 @@ func processesIn(group string) (pids []int, err error) {
 // searchProcesses returns the processes whose cgroup path contains a container's ID. It reads /proc for each process of the machine. It
 // is for an agent that has no access to the cgroups, or that is in another PID namespace than its engine.
 func searchProcesses(id string) (pids []int, err error) {
-	entries, err := os.ReadDir("/proc")
-	for _, entry := range entries {
-		pid, fault := strconv.Atoi(entry.Name())
-		if fault != nil {
-			continue
-		}
-		groups, _ := os.ReadFile("/proc/" + entry.Name() + "/cgroup") // a process that has ended was not frozen
-		if bytes.Contains(groups, []byte(id)) {
-			pids = append(pids, pid)
+	all, err := procfs.AllProcs()
+	for _, p := range all {
+		if inContainer(p.PID, id) { // a process that has ended was not frozen
+			pids = append(pids, p.PID)
 		}
 	}
 	return pids, err

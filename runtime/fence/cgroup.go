@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
 	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
@@ -45,11 +46,14 @@ func Find(id string, pid int, engine string) Container {
 // if this process does not see the other one.
 func cgroupsOf(pid int) map[string]string {
 	out := map[string]string{}
-	groups, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
-	for line := range strings.Lines(string(groups)) {
-		if parts := strings.SplitN(strings.TrimSpace(line), ":", 3); len(parts) == 3 { // number, hierarchies, path
-			out[parts[1]] = parts[2]
-		}
+	p, err := procfs.NewProc(pid)
+	if err != nil {
+		return out
+	}
+
+	groups, _ := p.Cgroups() // the process may have just exited
+	for _, group := range groups {
+		out[strings.Join(group.Controllers, ",")] = group.Path
 	}
 	return out
 }
