@@ -91,16 +91,30 @@ func TestDockerBuildsAsCompose(t *testing.T) {
 		}
 	}
 
-	// A service gets the new code of its base, whichever name sorts first.
+	// A service gets the new code of its base, whichever name sorts first, and also if orch cannot parse how the Dockerfile names it.
 	app.write("compose.yaml", `name: shop
 x-quick: &quick {command: [sleep, 1d], stop_grace_period: 0s, deploy: {update_config: {monitor: 1s}}}
 services:
-  app: {<<: *quick, build: {context: docs, dockerfile_inline: FROM shop-code}}
-  web: {<<: *quick, image: shop-code, build: {context: src, dockerfile_inline: "FROM shop-base\nCOPY version /"}}
+  app: {<<: *quick, build: {context: docs, dockerfile_inline: "FROM shop-code AS for-linux\nFROM for-$${TARGETOS}"}}
+  web: {<<: *quick, image: shop-code, build: src}
+  worker: {<<: *quick, build: src, secrets: [key], configs: [start]}
+secrets: {key: {file: key}}
+configs: {start: {file: start.sh}}
 `)
-	for _, version := range []string{"1", "2"} {
-		app.write("src/version", version)
-		m.must(app.in("orch deploy"))
-		m.prints(ctx, "orch exec shop-app cat /version", 1, version)
+	app.write("src/dockerfile", "FROM shop-base\nCOPY version /\n") // Docker accepts this name too
+	app.write("start.sh", "#!/bin/sh\nstat -c '%a %u:%g' /start /run/secrets/key | xargs\n")
+	m.must(app.in("chmod 700 start.sh && chmod 600 key && chown 70:71 key"))
+
+	for _, step := range []struct{ version, line string }{{"1", "orch deploy"}, {"2", "orch deploy"}, {"3", "orch compose up -d --build"}} {
+		app.write("src/version", step.version)
+		got := m.types(ctx, app.in(step.line))
+		if got.code != 0 || strings.Count(got.stderr, "building the image of") != 2 {
+			t.Fatalf("%s: got %+v, want exit code 0 and one build for web and worker together", step.line, got)
+		}
+		m.prints(ctx, "orch exec shop-app cat /version", 1, step.version)
+		m.prints(ctx, "orch exec shop-worker cat /version", 1, step.version)
 	}
+
+	// A config stays executable, and a secret keeps an owner that somebody has chosen.
+	m.prints(ctx, "orch exec shop-worker /start", 1, "555 0:0 600 70:71")
 }

@@ -19,7 +19,7 @@ var (
 	core      = newLayer("core", "peer/core/...").on(auction)
 
 	// I/O that knows nothing of a node.
-	utilities = newLayer("utilities", "api/certs", "api/mounterr", "api/sanitize", "runtime/util/...", "runtime/oci")
+	utilities = newLayer("utilities", "api/certs", "api/mounterr", "api/sanitize", "api/text", "runtime/util/...", "runtime/oci")
 	streams   = newLayer("streams", "api/attach").on(types)
 	httpAPI   = newLayer("HTTP", "api/...").on(streams, utilities)
 	links     = newLayer("links", "gossip/...").on(protocols, utilities)

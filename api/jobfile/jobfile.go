@@ -3,7 +3,6 @@
 package jobfile
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"reflect"
@@ -14,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/text"
 	"github.com/exitae337/orchestergo/api/yamltext"
 )
 
@@ -40,7 +40,7 @@ type File struct {
 	root *yaml.Node // nil if the file was JSON
 }
 
-// Parse converts a job in YAML to JSON. It returns JSON unchanged, even if that is malformed.
+// Parse converts a job in YAML to JSON. It only decodes the text of JSON, even if that is malformed.
 func Parse(text []byte) (File, error) {
 	roots, asJSON, err := documents(text)
 	if err != nil || roots == nil {
@@ -86,16 +86,21 @@ func ParseAll(text []byte) ([]File, error) {
 	return files, nil
 }
 
-// documents returns the YAML documents of text that are not empty. If text is JSON, it returns that instead.
-func documents(text []byte) (roots []*yaml.Node, asJSON []byte, err error) {
-	text = bytes.TrimPrefix(text, []byte("\ufeff"))
-	if startOfJSON.Match(text) || json.Valid(text) {
-		return nil, text, nil
+// documents returns the YAML documents of a file that are not empty. If the file is JSON, it returns that instead.
+func documents(saved []byte) (roots []*yaml.Node, asJSON []byte, err error) {
+	decoded, err := text.Decode(saved)
+	if err != nil {
+		return nil, nil, err
 	}
 
-	roots, err = yamltext.Documents(newerDirective.ReplaceAll(text, []byte("${1}1")))
-	if err != nil && len(bytes.TrimSpace(text)) > 0 {
-		return nil, nil, yamltext.Explain(string(text), err)
+	content := []byte(decoded)
+	if startOfJSON.Match(content) || json.Valid(content) {
+		return nil, content, nil
+	}
+
+	roots, err = yamltext.Documents(newerDirective.ReplaceAll(content, []byte("${1}1")))
+	if err != nil && strings.TrimSpace(decoded) != "" {
+		return nil, nil, yamltext.Explain(decoded, err)
 	}
 	roots = slices.DeleteFunc(roots, func(n *yaml.Node) bool { return n.Tag == "!!null" }) // as after a final ---
 	if len(roots) == 0 {

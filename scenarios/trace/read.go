@@ -13,6 +13,7 @@ import (
 	"unicode"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/text"
 )
 
 // Columns tells users, in errors and help, which columns a CSV file of nodes or tasks must have.
@@ -78,17 +79,18 @@ type table struct {
 }
 
 func openTable(r io.Reader) (*table, error) {
-	text, err := io.ReadAll(io.LimitReader(r, maxFile+1))
+	saved, err := io.ReadAll(io.LimitReader(r, maxFile+1))
 	if err != nil {
 		return nil, err
 	}
-	if len(text) > maxFile {
+	if len(saved) > maxFile {
 		return nil, fmt.Errorf("the file is larger than the limit of %d MiB", maxFile>>20)
 	}
-	text = bytes.TrimPrefix(text, []byte("\ufeff")) // as spreadsheets write it
-	text = normalizeLines(text)
-	rows := csv.NewReader(bytes.NewReader(text))
-	first, _, _ := bytes.Cut(bytes.TrimLeft(text, "\n"), []byte("\n"))
+
+	decoded, _ := text.Decode(saved) // the columns that matter have numbers, which are checked later
+	content := emptyClearedRows([]byte(decoded))
+	rows := csv.NewReader(bytes.NewReader(content))
+	first, _, _ := bytes.Cut(bytes.TrimLeft(content, "\n"), []byte("\n"))
 	for _, comma := range ";\t" {
 		if bytes.Count(first, []byte(string(comma))) > bytes.Count(first, []byte{','}) {
 			rows.Comma = comma
@@ -105,17 +107,14 @@ func openTable(r io.Reader) (*table, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &table{c, head, text, rows}, nil
+	return &table{c, head, content, rows}, nil
 }
 
-// normalizeLines ends each line with LF, and empties the lines that have only spaces and separators, as spreadsheets
-// save cleared rows. Package csv skips empty lines, but counts them in its line numbers.
-func normalizeLines(text []byte) []byte {
-	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
-	text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
-
-	normalized := make([]byte, 0, len(text))
-	for line := range bytes.Lines(text) {
+// emptyClearedRows empties the lines that have only spaces and separators, as spreadsheets save cleared rows. Package csv skips empty
+// lines, but counts them in its line numbers.
+func emptyClearedRows(content []byte) []byte {
+	normalized := make([]byte, 0, len(content))
+	for line := range bytes.Lines(content) {
 		hasValue := bytes.ContainsFunc(line, func(r rune) bool { return !unicode.IsSpace(r) && r != ',' && r != ';' })
 		if !hasValue {
 			line = []byte("\n")

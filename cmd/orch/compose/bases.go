@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/text"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -27,11 +29,12 @@ func (p *Project) readDockerfiles() {
 			continue
 		}
 
+		findDockerfile(s.Build) // dropBuilds has seen only the enabled services
 		p.dockerfiles[name] = s.Build.DockerfileInline
 		file := dockerfile(s.Build)
 		if info, err := os.Stat(file); filepath.IsAbs(file) && err == nil && info.Mode().IsRegular() { // a pipe can be read only once
-			content, _ := os.ReadFile(file) // the build reports the error
-			p.dockerfiles[name] = string(content)
+			content, _ := os.ReadFile(file)               // the build reports the error
+			p.dockerfiles[name], _ = text.Decode(content) // Docker accepts any bytes
 		}
 	}
 }
@@ -52,8 +55,33 @@ func (m *maker) findOwnImages() {
 	}
 }
 
-// findBases sets s.Bases to those of the project's own images that the build uses.
-func (s *Service) findBases(ownImages []string) {
+// findBases sets the Bases of all builds. The Dockerfile reader does not know all syntax, so an image also counts if a build merely
+// mentions its name. A false match only costs a cached build.
+func (p *Plan) findBases() {
+	builds := slices.DeleteFunc(p.candidates(), func(s *Service) bool { return s.Build == nil })
+	slices.SortFunc(builds, func(a, b *Service) int { return cmp.Compare(a.Name, b.Name) })
+
+	graph := baseGraph{builds: builds, producers: map[string][]*Service{}}
+	for _, image := range p.ownImages {
+		graph.producers[image] = slices.DeleteFunc(slices.Clone(builds), func(s *Service) bool { return !s.Produces(image) })
+	}
+
+	for _, s := range builds {
+		s.Bases = s.knownBases(p.ownImages)
+	}
+
+	// If two builds mention each other, the likelier use has to win over a comment or a label.
+	graph.addMentioned(p.ownImages, Service.likelyImageNames)
+	graph.addMentioned(p.ownImages, func(s Service) string { return s.instructions })
+
+	for _, s := range builds {
+		slices.Sort(s.Bases)
+		s.Bases = slices.Compact(s.Bases)
+	}
+}
+
+// knownBases returns those of the project's own images that the build certainly uses.
+func (s Service) knownBases(ownImages []string) []string {
 	used := imagesUsed(s.instructions, s.Build.Target, s.Build.Args)
 
 	// An additional context replaces the image of the same name.
@@ -66,13 +94,56 @@ func (s *Service) findBases(ownImages []string) {
 	used = append(used, s.contextImages...)
 
 	// A build that extends the image of its own name would never be up to date if that counted.
-	s.Bases = nil
-	for _, image := range ownImages {
-		if hasImage(used, image) && !hasImage(s.Tags, image) && !slices.Contains(s.Bases, image) {
-			s.Bases = append(s.Bases, image)
+	return slices.DeleteFunc(slices.Clone(ownImages), func(image string) bool { return !hasImage(used, image) || s.Produces(image) })
+}
+
+// imagePlace matches the parts of a Dockerfile that usually name an image.
+var imagePlace = regexp.MustCompile(`(?im)^\s*(FROM|ARG)\s.*|from=\S+`)
+
+// likelyImageNames returns the text of the build's arguments, and of the places where any stage of its Dockerfile can name an image.
+func (s Service) likelyImageNames() string {
+	places := imagePlace.FindAllString(s.instructions, -1)
+	for _, stage := range stagesOf(s.instructions, s.Build.Args) {
+		places = append(places, stage.base)
+		places = append(places, stage.sources...)
+	}
+	for _, value := range s.Build.Args.ToMapping() {
+		places = append(places, value)
+	}
+	return strings.Join(places, "\n")
+}
+
+// A baseGraph links each build to those that produce its Bases.
+type baseGraph struct {
+	builds    []*Service
+	producers map[string][]*Service // by image
+}
+
+// addMentioned adds to the Bases of each build those images whose names occur in its text, unless that makes a cycle.
+func (g baseGraph) addMentioned(images []string, textOf func(Service) string) {
+	for _, s := range g.builds {
+		mentions := textOf(*s)
+		for _, image := range images {
+			// A variable often supplies the tag, and Docker Hub's part of a name is optional.
+			name := strings.TrimPrefix(strings.TrimPrefix(Repository(image), "docker.io/"), "library/")
+			isNew := strings.Contains(mentions, name) && !slices.Contains(s.Bases, image)
+			if isNew && !g.needs(image, s, map[string]bool{}) {
+				s.Bases = append(s.Bases, image)
+			}
 		}
 	}
-	slices.Sort(s.Bases)
+}
+
+// needs reports whether the image comes from the build of s, directly or through its bases. Seen has the images that were visited.
+func (g baseGraph) needs(image string, s *Service, seen map[string]bool) bool {
+	if seen[image] {
+		return false
+	}
+	seen[image] = true
+
+	return slices.ContainsFunc(g.producers[image], func(producer *Service) bool {
+		return producer.HasSameBuild(*s) || slices.ContainsFunc(producer.Bases, func(base string) bool { return g.needs(base, s, seen) })
+	})
 }
 
 // hasImage reports whether the image is among the names, in any spelling.

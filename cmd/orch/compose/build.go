@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -115,8 +116,18 @@ func (p *Plan) SetBuildArgs(args []string, environment types.Mapping) {
 		b := *s.Build
 		b.Args = types.MappingWithEquals{}.OverrideBy(b.Args).OverrideBy(given).RemoveEmpty()
 		s.Build = &b
-		s.findBases(p.ownImages) // an argument can name the base image
 	}
+	p.findBases() // an argument can name a base image
+}
+
+// HasSameBuild reports whether the builds of s and other differ at most in the names of their images.
+func (s Service) HasSameBuild(other Service) bool {
+	withoutNames := func(b types.BuildConfig) types.BuildConfig {
+		b.Tags = nil
+		b.Dockerfile = filepath.Clean(dockerfile(&b))
+		return b
+	}
+	return s.Platform == other.Platform && reflect.DeepEqual(withoutNames(*s.Build), withoutNames(*other.Build))
 }
 
 // buildInputs notes what the build reads besides its context: secrets, additional contexts, and the project's own images.
@@ -153,7 +164,6 @@ func (p part) buildInputs() {
 
 	p.made.Tags = p.tagsOf(p.ServiceConfig)
 	p.made.instructions = p.dockerfiles[p.Name]
-	p.made.findBases(p.plan.ownImages)
 }
 
 // dockerfile returns where docker build finds the Dockerfile; - is stdin. A relative path begins at the
@@ -167,6 +177,31 @@ func dockerfile(b *types.BuildConfig) string {
 		return file
 	}
 	return b.Context + "/" + file
+}
+
+// findDockerfile reports whether docker compose could have a Dockerfile for b. If that has another path than [dockerfile] returns, it
+// sets b.Dockerfile.
+func findDockerfile(b *types.BuildConfig) bool {
+	exists := func(name string) bool {
+		_, err := os.Stat(name)
+		return !errors.Is(err, fs.ErrNotExist) // the build reports other errors
+	}
+	if b.DockerfileInline != "" || !filepath.IsAbs(b.Context) || exists(dockerfile(b)) {
+		return true
+	}
+
+	// Compose resolves .. before links, and Docker also accepts the default name in lower case.
+	cleaned := filepath.Clean(dockerfile(b))
+	others := []string{cleaned}
+	if dir, name := filepath.Split(cleaned); name == "Dockerfile" {
+		others = append(others, dir+"dockerfile")
+	}
+
+	i := slices.IndexFunc(others, exists)
+	if i >= 0 {
+		b.Dockerfile = others[i]
+	}
+	return i >= 0
 }
 
 // BuildHash returns a hash of what the image of s is built from: the files that docker build would read, and all options. It

@@ -179,7 +179,7 @@ func TestImagesUsed(t *testing.T) {
 	const shared = "FROM a AS Web\nFROM b AS tools\nFROM web AS worker\n"
 	for _, c := range []struct{ dockerfile, target, want string }{
 		{"from --platform=$BUILDPLATFORM a", "", "a"},
-		{"\ufeffFROM \\\r\n # b\r\n  a\r\n", "", "a"},
+		{"FROM \\\r\n # b\r\n  a\r\n", "", "a"},
 		{"# escape=`\nFROM `\n a\nWORKDIR c:\\\nCOPY --from=b / /", "", "a b"},
 		{shared, "", "a"},
 		{shared, "tools", "b"},
@@ -232,5 +232,79 @@ func TestBasesAreBuiltFirst(t *testing.T) {
 		if got != want {
 			t.Errorf("%s: got %s, want %s", service, got, want)
 		}
+	}
+}
+
+func TestMentionedImagesAreBases(t *testing.T) {
+	const byPlatform = "FROM shop-base AS for-amd64\nFROM for-${TARGETARCH}"
+	for what, c := range map[string]struct{ app, base, want string }{
+		"a platform argument":        {byPlatform, "", "[base app]"},
+		"a mark and a name in parts": {"\ufeffARG P=shop\nFROM ${P}-base AS for-amd64\nFROM for-${TARGETARCH}", "", "[base app]"},
+		"a space after <<":           {"FROM shop-base\nRUN cat << END\nFROM users\nEND", "", "[base app]"},
+		"an escaped delimiter":       {"FROM x\nRUN cat <<\\END\nEND\nCOPY --from=shop-base / /", "", "[base app]"},
+		"a trimmed suffix":           {"ARG FILE=shop-base.tar\nFROM ${FILE%.tar}", "", "[base app]"},
+		"an argument":                {"ARG GIVEN\nFROM ${GIVEN%.tar}", "", "[base app]"},
+		"a comment":                  {"FROM x\n# like shop-base", "", "[base app]"},
+		"no mention":                 {"FROM x", "", "[app base]"},
+		"a cycle with a use":         {"FROM x\n# for shop-base", "FROM shop-app", "[app base]"},
+		"a cycle with a likely use":  {"FROM x\nLABEL for=shop-base", "FROM shop-app AS for-amd64\nFROM for-${TARGETARCH}", "[app base]"},
+		"a cycle of comments":        {"FROM x\n# shop-base", "FROM x\n# shop-app", "[base app]"},
+	} {
+		t.Run(what, func(t *testing.T) {
+			dir := project(t, "app/Dockerfile", c.app, "base/Dockerfile", c.base,
+				"compose.yaml", "services:\n  app: {build: app}\n  base: {build: base}\n")
+			plan := compose.Make(read(t, dir, compose.Source{}))
+			if strings.Contains(c.app, "GIVEN") {
+				plan.SetBuildArgs([]string{"GIVEN=shop-base.tar"}, nil)
+			}
+
+			first, second := plan.Builds()[0], plan.Builds()[1]
+			if got := fmt.Sprint([]string{first.Name, second.Name}); got != c.want || len(first.Bases) > 0 {
+				t.Errorf("got the builds %s, and the bases %q for the first; want %s and none", got, first.Bases, c.want)
+			}
+
+			before := plan.BuildHashes()[second.Name]
+			testkit.Write(t, filepath.Join(dir, first.Name, "main.py"), "")
+			if got, want := plan.BuildHashes()[second.Name] != before, what != "no mention"; got != want {
+				t.Errorf("after a change of %s, the hash of %s has changed: got %v, want %v", first.Name, second.Name, got, want)
+			}
+		})
+	}
+}
+
+func TestSameBuildIsNoBase(t *testing.T) {
+	dir := project(t, "Dockerfile", "FROM x\nWORKDIR /app\n",
+		"compose.yaml", "services:\n  web: {image: app, build: .}\n  worker: {build: {dockerfile: ./Dockerfile}}\n")
+	if got := compose.Make(read(t, dir, compose.Source{})).Services[1].Bases; len(got) > 0 {
+		t.Errorf("got the bases %q, want none", got)
+	}
+}
+
+func TestBuildIsKept(t *testing.T) {
+	for what, c := range map[string]struct {
+		keys, file string
+		source     compose.Source
+	}{
+		"a name in lower case":  {"build: .", "dockerfile", compose.Source{}},
+		"the same further down": {"build: {dockerfile: sub/Dockerfile}", "sub/dockerfile", compose.Source{}},
+		"a path to clean":       {"build: {dockerfile: none/../Dockerfile}", "Dockerfile", compose.Source{}},
+		"a remote context":      {"build: {context: 'https://example.com/a.git', dockerfile: /Dockerfile}", "", compose.Source{}},
+		"a policy that builds":  {"build: .\n    pull_policy: build", "", compose.Source{}},
+		"a command that builds": {"build: .", "", compose.Source{MustBuild: true}},
+	} {
+		t.Run(what, func(t *testing.T) {
+			dir := write(t, "compose.yaml", webWith(c.keys))
+			if c.file != "" {
+				put(t, filepath.Join(dir, c.file), "FROM scratch\n", 0o644)
+			}
+
+			s := compose.Make(read(t, dir, c.source)).Services[0]
+			if s.Build == nil {
+				t.Fatal("got no build, want one")
+			}
+			if hash, err := s.BuildHash(); c.file != "" && hash == "" {
+				t.Errorf("got no hash (%v), want one", err)
+			}
+		})
 	}
 }

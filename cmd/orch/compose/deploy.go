@@ -125,12 +125,13 @@ func (p part) secrets() {
 		if !strings.HasPrefix(path, "/") {
 			path = dir + path
 		}
-		f := api.SecretFile{Secret: object.Name, Path: path}
+		f := p.permissions[object.File]
+		f.Secret, f.Path = object.Name, path
 		for _, id := range []struct {
 			key, from string
 			to        *int
 		}{{"uid", ref.UID, &f.UID}, {"gid", ref.GID, &f.GID}} {
-			if _, err := fmt.Sscan(cmp.Or(id.from, "0"), id.to); err != nil {
+			if _, err := fmt.Sscan(id.from, id.to); id.from != "" && err != nil {
 				p.refuse(p.at(kind, fmt.Sprint(i), id.key), "%q is not a number", id.from)
 			}
 		}

@@ -110,7 +110,6 @@ var (
 
 // instructionsOf returns the words of each instruction of a Dockerfile, without comments and here-documents.
 func instructionsOf(dockerfile string) (instructions [][]string) {
-	dockerfile = strings.TrimPrefix(dockerfile, "\ufeff")
 	escape := `\`
 	if backtickEscapes.MatchString(dockerfile) {
 		escape = "`"

@@ -3,16 +3,9 @@ package compose
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-
-	"github.com/compose-spec/compose-go/v2/format"
-	"github.com/compose-spec/compose-go/v2/template"
-	"github.com/compose-spec/compose-go/v2/types"
-	"go.yaml.in/yaml/v4"
 
 	"github.com/exitae337/orchestergo/api/yamltext"
 )
@@ -46,7 +39,6 @@ var plainer = []struct {
 	{regexp.MustCompile(`^must be a null$`), "must be a list or a string; quote values such as true or 5"},
 	{regexp.MustCompile(`^must be a array$`), "must be a list"},
 	{regexp.MustCompile(`^must be a string$`), "must be a string; quote values such as true or 5"},
-	{regexp.MustCompile(`^healthcheck\.test must .*$`), "the list must start with CMD, CMD-SHELL or NONE"},
 	{regexp.MustCompile(`: invalid compose project$`), ""},
 }
 
@@ -58,7 +50,7 @@ var (
 )
 
 // explain adds to an error of compose-go what its text does not say: the file, the line, and what to do.
-func (p *Project) explain(err error, names []string, env types.Mapping) error {
+func (p *Project) explain(err error, names []string) error {
 	for _, name := range slices.Concat(names, sorted(p.others)) {
 		if _, syntax := p.documents(name); syntax != nil && strings.Contains(err.Error(), "yaml: ") {
 			return syntax
@@ -84,14 +76,14 @@ func (p *Project) explain(err error, names []string, env types.Mapping) error {
 	text = strings.ReplaceAll(text, ".\nYou may", ". You may")
 	lines := strings.Split(strings.ReplaceAll(text, "another $.\n", "another $. "), "\n")
 	for i, line := range lines {
-		lines[i] = p.locate(line, env)
+		lines[i] = p.locate(line)
 	}
 	return errors.Join(append(causes, errors.New(strings.Join(slices.Compact(lines), "\n")))...)
 }
 
 // locate returns an error of compose-go with its place in the files, if that can be found.
-func (p *Project) locate(text string, env types.Mapping) string {
-	path := p.item(text, env)
+func (p *Project) locate(text string) string {
+	var path []string
 	for _, l := range located {
 		if m := l.FindStringSubmatch(text); m != nil {
 			key := dottedPath.Replace(m[1])
@@ -108,6 +100,9 @@ func (p *Project) locate(text string, env types.Mapping) string {
 	}
 	if text == "project name must not be empty" {
 		text = "the project name must contain a letter (a-z) or digit: add name: shop at the top of the file, or use -p shop"
+	}
+	if path == nil && strings.HasPrefix(text, "invalid ") { // a port or a volume, which an empty variable often breaks
+		return text + p.unset(nil)
 	}
 	if path == nil {
 		return text
@@ -133,79 +128,13 @@ func (p *Project) locate(text string, env types.Mapping) string {
 }
 
 // unset returns " (NAME is not set)" for each unset variable that the value at that path uses, to append to a message.
+// Without a path, it names all unset variables.
 func (p *Project) unset(path []string) string {
 	text := ""
 	for _, w := range p.Warnings {
-		if m := notSet.FindStringSubmatch(w); m != nil && strings.Contains(p.text(path), m[1]) {
+		if m := notSet.FindStringSubmatch(w); m != nil && (path == nil || strings.Contains(p.text(path), m[1])) {
 			text += fmt.Sprintf(" (%s is not set)", m[1])
 		}
 	}
 	return text
-}
-
-// item returns the path of the value that an error of compose-go with that text is about, for errors that do not name it. It
-// returns nil if it finds none.
-func (p *Project) item(text string, env types.Mapping) []string {
-	for _, f := range p.files {
-		_, services, depth := p.find(f, []string{"services"})
-		for i := 0; i+1 < len(services.Content) && depth == 1; i += 2 {
-			if path := p.itemOf([]string{"services", services.Content[i].Value}, f, text, env); path != nil {
-				return path
-			}
-		}
-	}
-	return nil
-}
-
-// itemOf returns the path of the value that an error of compose-go with that text is about, if the service at that path in f
-// has the value. Otherwise it returns nil.
-func (p *Project) itemOf(service []string, f file, text string, env types.Mapping) []string {
-	test := append(slices.Clip(service), "healthcheck", "test")
-	if first := p.text(append(test, "0")); first != "" && strings.HasPrefix(text, "healthcheck.test ") &&
-		!strings.Contains(text, `"`+first+`"`) {
-		return test
-	}
-	if m := noEnv.FindStringSubmatch(text); m != nil {
-		return p.envFile(append(slices.Clip(service), "env_file"), f, m[1], env)
-	}
-	for key, parse := range map[string]func(string) error{
-		"ports":   func(s string) error { _, err := types.ParsePortConfig(s); return err },
-		"volumes": func(s string) error { _, err := format.ParseVolume(s); return err },
-	} {
-		_, list, depth := p.find(f, append(slices.Clip(service), key))
-		for i, one := range list.Content {
-			if depth <= len(service) {
-				break
-			}
-			value, _ := template.Substitute(one.Value, env.Resolve)
-			if err := parse(value); err != nil && err.Error() == text {
-				return append(service, key, strconv.Itoa(i))
-			}
-		}
-	}
-	return nil
-}
-
-// envFile returns the path of the entry of env_file that names the file name, or nil. At is the path of that env_file key in f.
-func (p *Project) envFile(at []string, f file, name string, env types.Mapping) []string {
-	names := func(n *yaml.Node) bool {
-		value, _ := template.Substitute(n.Value, env.Resolve)
-		return value != "" && (value == name || strings.HasSuffix(name, "/"+filepath.Clean(value)))
-	}
-	_, list, depth := p.find(f, at)
-	switch {
-	case depth < len(at):
-		return nil
-	case names(list):
-		return at
-	}
-	for i, one := range list.Content {
-		if _, path := child(one, "path"); path != nil {
-			one = path
-		}
-		if names(one) {
-			return append(at, strconv.Itoa(i))
-		}
-	}
-	return nil
 }

@@ -36,24 +36,6 @@ func (e *expansion) err() error {
 	return nil
 }
 
-// parse is [varFile.parse] within the limit.
-func (e *expansion) parse(f varFile, vars map[string]string, lookup func(string) (string, bool)) error {
-	// compose-go would take the file's own variables from vars, where they are not counted.
-	withOwn := func(name string) (string, bool) {
-		if value, ok := lookup(name); ok {
-			return value, true
-		}
-		value, ok := vars[name]
-		return value, ok
-	}
-
-	err := f.parse(vars, e.count(withOwn))
-	if e.err() != nil {
-		return fmt.Errorf("%s: %w", shorten(f.name), errExpansion)
-	}
-	return err
-}
-
 // limitInterpolation is an option of compose-go that applies the limit to the variables in Compose files.
 func (e *expansion) limitInterpolation(o *loader.Options) {
 	if o.Interpolate == nil { // the files are not read yet

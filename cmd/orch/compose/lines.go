@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -14,8 +13,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/exitae337/orchestergo/api/text"
 	"github.com/exitae337/orchestergo/api/yamltext"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
 )
 
 // file is a Compose file as it is written. It tells on which line something is.
@@ -97,9 +96,6 @@ func readRegular(name string) ([]byte, error) {
 	}
 	return readNamed(name)
 }
-
-// lineAt returns the number of the line that has the byte with that offset.
-func lineAt(content []byte, offset int) int { return 1 + bytes.Count(content[:offset], []byte("\n")) }
 
 // shorten returns the path of a file relative to the working directory, if the file is below that. Otherwise it returns name.
 func shorten(name string) string {

@@ -17,6 +17,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/loader"
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/sirupsen/logrus"
+
+	"github.com/exitae337/orchestergo/api"
 )
 
 // Source says which files to read, and how.
@@ -35,6 +37,7 @@ type Source struct {
 	ProjectDir string // where relative paths begin, .env lies and the files are looked for; "" is the directory of the first file
 	NodeDir    string // NODE:DIR, which replaces the key x-orch-node-directory
 	AsWritten  bool   // stop before orch derives or changes anything; such a project is only to be printed
+	MustBuild  bool   // the user has asked for builds, so an image cannot stand in for a missing Dockerfile
 }
 
 // Project is the content of the Compose files, merged and with variables replaced, and what [Load] has found out about the
@@ -56,6 +59,7 @@ type Project struct {
 	private     map[bindMount]string      // for a bind mount that is not distributed, the private file that prevents it
 	dockerfiles map[string]string         // the content of each service's Dockerfile
 	missing     map[string]bool           // files of secrets and configs that do not exist
+	permissions map[string]api.SecretFile // the owner and mode that tasks see, for each of the other files of secrets and configs
 }
 
 // libraryMu lets one caller at a time use compose-go, which has state for the whole process: its formats, the standard logger
@@ -100,7 +104,7 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 		hint = p.missingEnv(filepath.Join(dir, ".env"), err)
 	}
 	if err != nil {
-		return nil, errors.Join(p.explain(err, slices.Concat(o.ConfigPaths, included), o.Environment), hint)
+		return nil, errors.Join(p.explain(err, slices.Concat(o.ConfigPaths, included)), hint)
 	}
 	if hint != nil {
 		p.Warnings = append(p.Warnings, hint.Error())
@@ -122,7 +126,7 @@ func (p *Project) adapt(s Source) {
 	p.shareVolumes()
 	p.findDistributed()
 	p.findValues()
-	p.dropBuilds()
+	p.dropBuilds(s.MustBuild)
 	p.readDockerfiles()
 	p.dropDefaults()
 }
@@ -131,7 +135,7 @@ func (p *Project) adapt(s Source) {
 func (p *Project) open(s Source, more ...cli.ProjectOptionsFn) (o *cli.ProjectOptions, restore func(), err error) {
 	o, err = p.options(s, more...)
 	if err != nil {
-		return nil, nil, p.explain(err, s.Files, nil)
+		return nil, nil, p.explain(err, s.Files)
 	}
 	if err := s.checkFound(o.ConfigPaths); err != nil {
 		return nil, nil, err
@@ -221,7 +225,7 @@ func Uninterpolated(ctx context.Context, s Source) (map[string]any, error) {
 	defer restoreStdin()
 	model, err := loadFiles(ctx, p, o, o.LoadModel)
 	if err != nil {
-		return nil, p.explain(err, o.ConfigPaths, o.Environment)
+		return nil, p.explain(err, o.ConfigPaths)
 	}
 	return model, nil
 }
@@ -245,41 +249,27 @@ func Name(ctx context.Context, s Source) string {
 	return loader.NormalizeProjectName(filepath.Base(dir))
 }
 
-// findValues notes which files of secrets and configs do not exist.
-func (p *Project) findValues() {
-	p.missing = map[string]bool{}
-	look := func(name string) {
-		_, err := os.Stat(name)
-		p.missing[name] = name != "" && errors.Is(err, os.ErrNotExist)
-	}
-	for _, s := range p.Secrets {
-		look(s.File)
-	}
-	for _, c := range p.Configs {
-		look(c.File)
-	}
-}
-
 // dropBuilds removes the key build from services that also name an image: from all with NoBuild, and otherwise from those whose
 // Dockerfile is missing. Compose files are often copied without the rest of their repository, and docker compose pulls the
-// image then.
-func (p *Project) dropBuilds() {
+// image then, unless it is told to build.
+func (p *Project) dropBuilds(mustBuild bool) {
 	for _, name := range p.ServiceNames() {
 		s := p.Services[name]
-		if s.Build != nil && s.Image != "" && p.noBuild {
-			s.Build = nil
-			p.Services[name] = s
-		}
-		if s.Build == nil || s.Image == "" || s.Build.DockerfileInline != "" {
+		if s.Build == nil {
 			continue
 		}
-		file := dockerfile(s.Build)
-		if _, err := os.Stat(file); filepath.IsAbs(file) && errors.Is(err, os.ErrNotExist) {
-			p.Warnings = append(p.Warnings, fmt.Sprintf("services.%s.build: %s not found; using image %s without building",
-				name, file, s.Image))
+
+		canBuild := findDockerfile(s.Build)
+		switch {
+		case s.Image == "":
+		case p.noBuild:
 			s.Build = nil
-			p.Services[name] = s
+		case !canBuild && !mustBuild && s.PullPolicy != types.PullPolicyBuild:
+			p.Warnings = append(p.Warnings, fmt.Sprintf("services.%s.build: %s not found; using image %s without building",
+				name, dockerfile(s.Build), s.Image))
+			s.Build = nil
 		}
+		p.Services[name] = s
 	}
 }
 

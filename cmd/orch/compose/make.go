@@ -60,7 +60,7 @@ type Service struct {
 	Platform  string             // of the machines that can run it, as the file has it; "" means all
 
 	Tags  []string // the names that Build gives the image
-	Bases []string // the project's own images that Build uses, as in FROM or COPY --from
+	Bases []string // the project's own images that Build uses or mentions, see [Plan.findBases]
 
 	StepOf string // the service of whose pre_start this is a step, or ""; steps follow their service in the plan, in their order
 	IsJob  bool   // the files have it below jobs
@@ -145,6 +145,7 @@ func MakeFor(p *Project, deployed Deployed) Plan {
 		m.plan.Disabled = append(m.plan.Disabled, JobName(p.Name, name))
 	}
 	m.plan.WantedHere = m.volumesWantedHere()
+	m.plan.findBases()
 	m.warnOfContainerNames()
 	m.inheritGuards()
 	m.values()

@@ -44,29 +44,33 @@ var usesOfVariables = map[string][]string{
 		"sub/.env", "NEXT=deep\n", "sub/deep/c.yaml", passesOn},
 }
 
-// TestVariablesKeepTheirValues wants the values that docker compose and earlier releases deploy, and a warning where they are garbled.
-func TestVariablesKeepTheirValues(t *testing.T) {
-	for what, tt := range map[string]struct{ content, a, b, warning string }{
-		"CRLF and a mark":     {"\ufeffA=geheim\r\nB=2\r\n", "geheim", "2", ""},
-		"Latin-1":             {"A=1\nB=geheim\xfc\n", "1", "geheim\xfc", ":2: invalid UTF-8"},
-		"Latin-1 in two rows": {"A='geheim\ngr\xfcn'\nB=2\n", "geheim\ngr\xfcn", "2", ":2: invalid UTF-8"},
-		"Latin-1 in comments": {"# gr\xfcn\nA=1 # gr\xfcn\nB=2\n", "1", "2", ""},
-		"CR":                  {"A=geheim\rB=2\r", "geheim\rB=2", "", ":1: a CR alone does not end the line"},
-		"CR after a comment":  {"# keys\rA=geheim\rB=2\r", "", "", ":1: a CR alone does not end the line"},
-		"CR after quotes":     {"A='1'\rB='2'\r", "1", "2", ""},
+func TestVariablesAsSaved(t *testing.T) {
+	for what, tt := range map[string]struct {
+		content, a    string
+		needsDecoding bool // which the files of an include do not get
+	}{
+		"CRLF and a mark":         {"\ufeffA=geheim\r\nB=2\r\n", "geheim", false},
+		"Latin-1 in comments":     {"# gr\xfcn\nA=1 # gr\xfcn\nB='2' # gr\xfcn\n", "1", false},
+		"a mark and Latin-1":      {"\ufeff# gr\xfcn\nA=grün\nB=2\n", "grün", false},
+		"a replacement character": {"A=gr\ufffdn\nB=2\n", "gr\ufffdn", false},
+		"CR":                      {"A=geheim\rB=2\r", "geheim", true},
+		"CR after a comment":      {"# keys\rA=geheim\rB=2\r", "geheim", true},
+		"CR after quotes":         {"A='1'\rB='2'\r", "1", false},
 	} {
 		for name, files := range usesOfVariables {
 			t.Run(what+" in "+name, func(t *testing.T) {
-				p := read(t, project(t, append([]string{name, tt.content}, files...)...), compose.Source{})
-				if env := compose.Make(p).Services[0].Job.Env; env["A"] != tt.a || env["B"] != tt.b {
-					t.Errorf("got %q, want A=%q and B=%q", env, tt.a, tt.b)
+				p, err := load(t, project(t, append([]string{name, tt.content}, files...)...), compose.Source{})
+				if tt.needsDecoding && strings.HasPrefix(files[1], "include") {
+					if want := name + ": save the file as UTF-8, with LF or CRLF line endings"; fmt.Sprint(err) != want {
+						t.Errorf("got %v, want %s", err, want)
+					}
+					return
 				}
-				got := strings.Join(p.Warnings, "\n")
-				if tt.warning == "" && got != "" || tt.warning != "" && (len(p.Warnings) != 1 || !strings.HasPrefix(got, name+tt.warning)) {
-					t.Errorf("got the warnings %q, want %q", got, tt.warning)
-				}
-				if strings.Contains(got, "geheim") {
-					t.Errorf("the warning %q has the value", got)
+
+				testkit.Must(t, err)
+				got, want := compose.Make(p).Services[0].Job.Env, map[string]string{"A": tt.a, "B": "2"}
+				if !maps.Equal(got, want) || len(p.Warnings) > 0 {
+					t.Errorf("got %q and the warnings %q, want %q", got, p.Warnings, want)
 				}
 			})
 		}
@@ -114,12 +118,17 @@ func TestLaterVariablesWin(t *testing.T) {
 
 func TestErrorsInVariablesHideValues(t *testing.T) {
 	for what, tt := range map[string]struct{ content, want string }{
-		"an open quote":     {"A=1\nB=\"geheim\nC=3\n", ":2: the value has no closing quote"},
-		"no name":           {"# keys\nA=1\ngeheim!\n", ":3: expected NAME=VALUE"},
-		"a fence":           {"```env\nA=geheim\n```\n", ":1: expected NAME=VALUE"},
-		"a $":               {"A=1\nB=geheim${\n", ":2: escape a literal $"},
-		"appended UTF-16":   {"A=1\n" + asPowerShell("B=geheim\n")[2:], ": line 2 contains a NUL byte"},
-		"a fault in UTF-16": {asPowerShell("A=1\nB='geheim\n"), ":2: the value has no closing quote"},
+		"an open quote":        {"A=1\nB=\"geheim\nC=3\n", ":2: the value has no closing quote"},
+		"no name":              {"# keys\nA=1\ngeheim!\n", ":3: expected NAME=VALUE"},
+		"a fence":              {"```env\nA=geheim\n```\n", ":1: expected NAME=VALUE"},
+		"a $":                  {"A=1\nB=geheim${\n", ":2: escape a literal $"},
+		"appended UTF-16":      {"A=1\n" + asPowerShell("B=geheim\n")[2:], ": line 2 contains a NUL byte"},
+		"Latin-1":              {"# gr\xfcn\nA=1\nB=geheim\xfc\n", `: the variable "B" is not valid UTF-8`},
+		"Latin-1 in two rows":  {"A='geheim\ngr\xfcn'\n", `: the variable "A" is not valid UTF-8`},
+		"Latin-1 in a default": {"A=${UNSET:-geheim\xfc}\n", `: the variable "A" is not valid UTF-8`},
+		"Latin-1 in a name":    {"A=1\nGR\xdcN=geheim\n", ": line 2 is not valid UTF-8"},
+		"cut UTF-16":           {asPowerShell("A=geheim!")[:19], `: the variable "A" is not valid UTF-8`},
+		"a fault in UTF-16":    {asPowerShell("A=1\nB='geheim\n"), ":2: the value has no closing quote"},
 	} {
 		for name, files := range usesOfVariables {
 			t.Run(what+" in "+name, func(t *testing.T) {

@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -10,20 +9,18 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/compose-spec/compose-go/v2/cli"
 	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/template"
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
+	"github.com/exitae337/orchestergo/api/text"
 )
 
-// A file of variables that compose-go can parse as it is gives the values that docker compose gives, even if they are garbled: one may be
-// the password of a running database. Only a file that it cannot parse is decoded first. No message repeats a value.
+// A file of variables is decoded once. Its comments can have any bytes, as in docker compose, but a garbled value is refused. No message
+// repeats a value.
 
 // changesValues ends each warning whose advice changes what containers get.
 const changesValues = "Fixing this changes the deployed value: if it is a database password, change it in the database too"
@@ -35,47 +32,66 @@ const decodedFormat = "decoded "
 type varFile struct {
 	name    string
 	format  string // of env_file; "" is that of .env
-	content []byte
+	content string // decoded
+	notText error  // see [text.Decode]
 }
 
-// parse adds the variables of f to vars.
-func (f varFile) parse(vars map[string]string, lookup dotenv.LookupFn) error {
-	return dotenv.ParseWithFormat(bytes.NewReader(f.content), f.name, vars, lookup, f.format)
+func newVarFile(name, format string, saved []byte) varFile {
+	content, notText := text.Decode(saved)
+	return varFile{name, format, content, notText}
 }
 
-// try parses content in the format of f, as if every variable that it uses were set.
-func (f varFile) try(content []byte) (map[string]string, error) {
-	f.content = content
-	vars := map[string]string{}
-	err := f.parse(vars, func(string) (string, bool) { return "set", true })
-	return vars, err
+// parse adds the variables of f to vars, within the limit of e. Its errors are for the user.
+func (f varFile) parse(e *expansion, vars map[string]string, lookup dotenv.LookupFn) error {
+	// compose-go would take the file's own variables from vars, where they are not counted.
+	withOwn := func(name string) (string, bool) {
+		if value, ok := lookup(name); ok {
+			return value, true
+		}
+		value, ok := vars[name]
+		return value, ok
+	}
+
+	earlier := maps.Clone(vars)
+	err := dotenv.ParseWithFormat(strings.NewReader(f.content), f.name, vars, e.count(withOwn), f.format)
+	switch {
+	case e.err() != nil:
+		return fmt.Errorf("%s: %w", shorten(f.name), errExpansion)
+	case err != nil:
+		return f.explain(err)
+	case f.notText == nil:
+		return nil
+	}
+
+	for _, name := range sorted(vars) {
+		old, existed := earlier[name]
+		if isOwn := !existed || old != vars[name]; isOwn && text.IsGarbled(name+vars[name]) {
+			return fmt.Errorf("%s: the variable %.80q is %w", shorten(f.name), name, text.ErrEncoding)
+		}
+	}
+	return nil
 }
 
-// readableAsIs reports whether compose-go can parse f without decoding. The format raw takes any bytes, but no variable can have those of
-// UTF-16.
-func (f varFile) readableAsIs() bool {
-	_, err := f.try(f.content)
-	isUTF16 := bytes.HasPrefix(f.content, []byte("\xff\xfe")) || bytes.HasPrefix(f.content, []byte("\xfe\xff"))
-	return err == nil && !isUTF16
+// at returns the name of f with the line of the byte at that offset, or only the name if the offset is negative.
+func (f varFile) at(offset int) string {
+	if offset < 0 {
+		return shorten(f.name)
+	}
+	return fmt.Sprintf("%s:%d", shorten(f.name), 1+strings.Count(f.content[:offset], "\n"))
 }
 
 // readVariables adds to vars those in the file of that name and format, which it reads from r.
 func (p *Project) readVariables(r io.Reader, name, format string, vars map[string]string, lookup dotenv.LookupFn) error {
-	content, err := readLimited(r, shorten(name))
+	saved, err := readLimited(r, shorten(name))
 	if err != nil {
 		return err
 	}
-	f := varFile{name, format, content}
-	if f.readableAsIs() {
-		p.warnOfForm(f)
-	} else if decoded, err := text.Decode(f.content); err == nil {
-		f.content = []byte(decoded)
-	}
 
+	f := newVarFile(name, format, saved)
 	before := len(p.Warnings)
-	err = p.expansion.parse(f, vars, lookup)
+	err = f.parse(&p.expansion, vars, lookup)
 	p.concealValues(f, before)
-	return f.explain(err)
+	return err
 }
 
 // concealValues rewords the warnings from that index on, which have come from parsing f, if they name an unset variable that f writes
@@ -85,25 +101,21 @@ func (p *Project) concealValues(f varFile, from int) {
 	p.Warnings = p.Warnings[:from]
 	for _, warning := range added {
 		if m := notSet.FindStringSubmatch(warning); m != nil {
-			if offset := bytes.Index(f.content, []byte("$"+m[1])); offset >= 0 {
-				warning = fmt.Sprintf("%s:%d: the word after $ is read as an unset variable and dropped; to keep it, "+
-					"put the value in single quotes. %s", shorten(f.name), lineAt(f.content, offset), changesValues)
+			if offset := strings.Index(f.content, "$"+m[1]); offset >= 0 {
+				warning = f.at(offset) + ": the word after $ is read as an unset variable and dropped; to keep it, " +
+					"put the value in single quotes. " + changesValues
 			}
 		}
 		p.warnOnce(warning)
 	}
 }
 
-// checkVariables warns of the form of files that compose-go will read by itself, one after the other and with the variables of env. It
-// fails if one is too large, also when expanded, or cannot be parsed.
+// checkVariables checks files that compose-go will read by itself, one after the other and with the variables of env. It fails if one is
+// too large, also when expanded, cannot be parsed, or would be misread without decoding.
 func (p *Project) checkVariables(names []string, env types.Mapping) error {
 	vars := types.Mapping{}
-	lookup := func(name string) (string, bool) {
-		return cmp.Or(env[name], vars[name]), true // compose-go warns of variables that are not set
-	}
-
 	for _, name := range names {
-		if err := p.checkVarFile(name, vars, lookup); err != nil {
+		if err := p.checkVarFile(name, vars, env); err != nil {
 			return err
 		}
 	}
@@ -112,81 +124,33 @@ func (p *Project) checkVariables(names []string, env types.Mapping) error {
 
 // checkVarFile is checkVariables for one file, whose variables it adds to vars. It leaves alone a pipe, which can be read only once, and
 // a file that is missing.
-func (p *Project) checkVarFile(name string, vars map[string]string, lookup dotenv.LookupFn) error {
+func (p *Project) checkVarFile(name string, vars, env types.Mapping) error {
 	if !isRegular(name) {
 		return checkNoDevice(name)
 	}
-	content, err := readRegular(name)
+	saved, err := readRegular(name)
 	if err != nil {
 		return err
 	}
-	f := varFile{name: name, content: content}
-	if f.readableAsIs() {
-		p.warnOfForm(f)
-		if err := p.expansion.parse(f, vars, lookup); errors.Is(err, errExpansion) {
-			return err
-		}
-		return nil
-	}
-	if decoded, err := text.Decode(f.content); err == nil {
-		f.content = []byte(decoded)
-	}
-	if _, err := f.try(f.content); err != nil {
-		return f.explain(err)
-	}
-	return fmt.Errorf("%s: save the file as UTF-8, with LF or CRLF line endings", shorten(name))
-}
 
-var loneCR = regexp.MustCompile(`\r+([^\r\n]|$)`)
+	parse := func(f varFile, e *expansion, vars types.Mapping) error {
+		return f.parse(e, vars, func(name string) (string, bool) {
+			return cmp.Or(env[name], vars[name]), true // compose-go warns of variables that are not set
+		})
+	}
 
-// warnOfForm warns where the encoding or the line ends of f give other variables than an editor shows.
-func (p *Project) warnOfForm(f varFile) {
-	at := func(offset int) string { return fmt.Sprintf("%s:%d", shorten(f.name), lineAt(f.content, offset)) }
-	vars, _ := f.try(f.content) // the caller has tried
-	differs := func(content []byte) bool {
-		other, err := f.try(content)
-		return err != nil || !maps.Equal(vars, other)
-	}
-	if rest, has := bytes.CutPrefix(f.content, []byte("\ufeff")); has && differs(rest) {
-		p.warnOnce(at(0) + ": the byte-order mark becomes part of the first variable name: " +
-			"save the file as UTF-8 without BOM. " + changesValues)
-	}
-	if cr := loneCR.FindIndex(f.content); cr != nil && differs(loneCR.ReplaceAll(f.content, []byte("\n$1"))) {
-		p.warnOnce(at(cr[0]) + ": a CR alone does not end the line, so the variables after it are not set: " +
-			"save the file with LF line endings. " + changesValues)
-	}
-	var garbled []string
-	offset := 0
-	for line := range bytes.Lines(f.content) {
-		if f.garbles(line) {
-			garbled = append(garbled, at(offset))
-		}
-		offset += len(line)
-		if len(garbled) == maxPlaces {
-			break
-		}
-	}
-	if len(garbled) > 0 {
-		p.warnOnce(strings.Join(garbled, ", ") + ": invalid UTF-8 (possibly Windows-1252), so letters such as ü are garbled: " +
-			"save the file as UTF-8. " + changesValues)
-	}
-}
+	// compose-go itself handles CRLF, and the byte-order mark of UTF-8.
+	undecoded := varFile{name: name, content: strings.ReplaceAll(string(saved), "\r\n", "\n")}
+	undecodedVars := vars.Clone()
+	undecodedErr := parse(undecoded, new(p.expansion), undecodedVars)
 
-// maxPlaces is how many lines of a file one warning names.
-const maxPlaces = 10
-
-// garbles reports whether a line of f has bytes that are not UTF-8 outside of a comment.
-func (f varFile) garbles(line []byte) bool {
-	if utf8.Valid(line) {
-		return false
+	if err := parse(newVarFile(name, "", saved), &p.expansion, vars); err != nil {
+		return err
 	}
-	vars, err := f.try(line)
-	for name, value := range vars {
-		if !utf8.ValidString(name + "=" + value) {
-			return true
-		}
+	if undecodedErr != nil || !maps.Equal(undecodedVars, vars) {
+		return fmt.Errorf("%s: save the file as UTF-8, with LF or CRLF line endings", shorten(name))
 	}
-	return err != nil // the line is part of a value in quotes
+	return nil
 }
 
 // These match errors of compose-go about a file of variables. The last group is the line, or the text that the error is about.
@@ -195,21 +159,9 @@ var (
 	openQuote = regexp.MustCompile(`line \d+: unterminated quoted value (.*)$`)
 )
 
-// explain returns an error of compose-go about f with the line, and without the text of that line. It returns nil for nil.
+// explain returns an error of compose-go about f with the line, and without the text of that line.
 func (f varFile) explain(err error) error {
-	if err == nil {
-		return nil
-	}
-	name := shorten(f.name)
-	if _, notText := text.Decode(f.content); notText != nil && !f.readableAsIs() {
-		return fmt.Errorf("%s: %w", name, notText)
-	}
-	at := func(part string) string {
-		if i := bytes.LastIndex(f.content, []byte(part)); i >= 0 {
-			return name + ":" + strconv.Itoa(lineAt(f.content, i))
-		}
-		return name
-	}
+	at := func(part string) string { return f.at(strings.LastIndex(f.content, part)) }
 	if invalid, ok := errors.AsType[*template.InvalidTemplateError](err); ok {
 		return fmt.Errorf("%s: escape a literal $ as $$, or put the value in single quotes", at(invalid.Template))
 	}
@@ -217,7 +169,11 @@ func (f varFile) explain(err error) error {
 		return fmt.Errorf("%s: the value has no closing quote", at(m[1]))
 	}
 	if m := badName.FindStringSubmatch(err.Error()); m != nil {
-		return fmt.Errorf("%s:%s: expected NAME=VALUE or a # comment; names consist of letters, digits and _", name, m[1])
+		wrongName := fmt.Errorf("%s:%s: expected NAME=VALUE or a # comment; names consist of letters, digits and _", shorten(f.name), m[1])
+		if f.notText != nil {
+			return errors.Join(inFile(shorten(f.name), f.notText), wrongName)
+		}
+		return wrongName
 	}
 	return err
 }

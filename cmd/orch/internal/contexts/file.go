@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
+	"github.com/exitae337/orchestergo/api/text"
 	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 

@@ -25,6 +25,7 @@ func (d Deployer) Build(ctx context.Context, source compose.Source, options Opti
 	// Hold back the command line's build arguments, because the next deploy looks up the image by a hash computed without them.
 	args := options.Build.Args
 	options.Build.Args = nil
+	source.MustBuild = true
 	op := d.newOperation(toDeploy, source, options)
 	if err := op.files.readFor(ctx, "build", []string{"build"}); err != nil {
 		return err

@@ -73,6 +73,8 @@ func (pf *projectFiles) load(ctx context.Context, policyOrService string) (err e
 	if _, err := compose.ParseNodeDir(pf.source.NodeDir); err != nil {
 		return fmt.Errorf("--node-directory: %w", err)
 	}
+
+	pf.source.MustBuild = pf.source.MustBuild || pf.opts.Build.Force
 	pf.project, err = compose.Load(ctx, pf.source)
 	if err != nil {
 		return err

@@ -163,3 +163,26 @@ func TestRemovedNameOfABaseIsRestored(t *testing.T) {
 	testkit.Must(t, os.Remove(filepath.Join(dir, "images", "shop-base")))
 	wantBuilds(t, dir, baseStep{"app/a", "deploy app web", "shop-app@1"}, deploy)
 }
+
+func TestSameBuildRunsOnce(t *testing.T) {
+	clitest.Shop(t, `services:
+  app: {image: shop-base, build: {dockerfile_inline: FROM scratch}}
+  other: {build: {dockerfile_inline: FROM scratch, args: {V: "2"}}}
+  worker: {build: {dockerfile_inline: FROM scratch, tags: [extra]}}
+`)
+	dir := program(t, "docker", taggingDocker)
+	f := newFarCluster()
+	deploy := func(args []string) clitest.Result { return deployTo(t, f, args[1:]...) }
+	for _, step := range []baseStep{
+		{"", "deploy", "shop-base@1 shop-other@1"}, {"", "deploy", ""}, {"main.py", "deploy", "shop-base@3 shop-other@3"},
+	} {
+		wantBuilds(t, dir, step, deploy)
+	}
+
+	want := clitest.ReadAll(filepath.Join(dir, "images", "shop-base"))
+	for _, name := range []string{"shop-worker", "shop-worker:000000000003", "extra"} {
+		if got := clitest.ReadAll(filepath.Join(dir, "images", name)); got != want {
+			t.Errorf("%s: got the image %q, want %q", name, got, want)
+		}
+	}
+}

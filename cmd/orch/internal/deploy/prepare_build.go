@@ -27,7 +27,15 @@ type builder struct {
 	targets  buildTargets
 	hashes   map[string]string // see [compose.Plan.BuildHashes]
 	chosen   []chosenImage     // in the order of the builds
+	built    []builtImage      // the results of docker build so far
 	features *buildFeatures    // nil until the first build
+}
+
+// A builtImage is the result of one run of docker build.
+type builtImage struct {
+	service  compose.Service
+	platform string
+	id       string
 }
 
 // image returns the image name for a service that has a build section, building the image only if necessary. It also labels the job with
@@ -135,8 +143,28 @@ func (b *builder) reusableBuild(ctx context.Context, s *compose.Service, hash st
 	return note, stillTagged
 }
 
-// build runs docker build for a service, and returns the ID of the image.
+// build gives the service's names to a newly built image, and returns its ID. Services with the same build share one image.
 func (b *builder) build(ctx context.Context, s *compose.Service) (string, error) {
+	platform := b.platformOf(s)
+	i := slices.IndexFunc(b.built, func(image builtImage) bool { return image.platform == platform && image.service.HasSameBuild(*s) })
+	if i < 0 {
+		id, err := b.runBuild(ctx, s)
+		if err == nil {
+			b.built = append(b.built, builtImage{service: *s, platform: platform, id: id})
+		}
+		return id, err
+	}
+
+	for _, name := range s.Tags {
+		if _, err := b.engine.output(ctx, nil, "tag", b.built[i].id, name); err != nil {
+			return "", err
+		}
+	}
+	return b.built[i].id, nil
+}
+
+// runBuild runs docker build for a service, and returns the ID of the image.
+func (b *builder) runBuild(ctx context.Context, s *compose.Service) (string, error) {
 	if err := b.provideBases(ctx, s); err != nil {
 		return "", err
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/jobfile"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/api/text"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
 )
 
 // readOnlyFields are the JSON names of the fields that the cluster sets, and that [rest.DecodeJob] skips.

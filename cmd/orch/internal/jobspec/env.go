@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/text"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
 )
 
 // setEnvFiles adds the variables in the files of --env-file to job. The files are read only

@@ -18,6 +18,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/text"
 )
 
 // maxProgram is how many bytes the program in an archive may have.
@@ -127,7 +128,7 @@ func readArchive(dir, name, arch string, files []fs.DirEntry) ([]byte, error) {
 		if lower := strings.ToLower(f.Name()); err == nil && (strings.Contains(lower, "checksums") || lower == "sha256sums") {
 			var list []byte
 			list, err = os.ReadFile(filepath.Join(dir, f.Name()))
-			if err == nil && !agrees(string(list), name, archive) {
+			if err == nil && !agrees(list, name, archive) {
 				err = fmt.Errorf("checksum does not match %s", f.Name())
 			}
 		}
@@ -148,8 +149,9 @@ func readArchive(dir, name, arch string, files []fs.DirEntry) ([]byte, error) {
 }
 
 // agrees reports whether a list in the format of sha256sum has no other checksum for the file with that name and content.
-func agrees(list, name string, content []byte) bool {
-	for line := range strings.Lines(strings.TrimPrefix(list, "\ufeff")) {
+func agrees(list []byte, name string, content []byte) bool {
+	decoded, _ := text.Decode(list) // the names of other files can have any bytes
+	for line := range strings.Lines(decoded) {
 		if words := strings.Fields(line); len(words) == 2 && path.Base(strings.TrimPrefix(words[1], "*")) == name {
 			return strings.EqualFold(words[0], fmt.Sprintf("%x", sha256.Sum256(content)))
 		}

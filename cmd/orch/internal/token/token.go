@@ -14,9 +14,9 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/exitae337/orchestergo/api/text"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
 	"github.com/exitae337/orchestergo/peer/identity"
 )
 

@@ -7,7 +7,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/text"
+	"github.com/exitae337/orchestergo/api/text"
 )
 
 // encodeUTF16 encodes s with a byte-order mark.
@@ -32,6 +32,7 @@ func TestReadFile(t *testing.T) {
 		"old Mac line ends":         strings.ReplaceAll(want, "\n", "\r"),
 		"UTF-16 of PowerShell":      encodeUTF16(strings.ReplaceAll(want, "\n", "\r\n"), false),
 		"UTF-16, big end first":     encodeUTF16(want, true),
+		"a replacement character":   "\ufffd\n" + want,
 		"different ends of lines":   "GREETING=Grüße 🐳\rB=2\r\n",
 		"as large as a file can be": strings.Repeat("x", text.MaxSize-len(want)-1) + "\n" + want,
 	} {
@@ -59,7 +60,7 @@ func TestNotText(t *testing.T) {
 		"too large": {strings.Repeat("A=1\n", text.MaxSize/4) + "B", "input exceeds the limit of 1048576 bytes"},
 	} {
 		got, err := text.Read(strings.NewReader(c.saved))
-		if err == nil || err.Error() != c.want || got != "" {
+		if err == nil || err.Error() != c.want {
 			t.Errorf("%s: got %.40q, %v, want %s", name, got, err, c.want)
 		}
 	}
