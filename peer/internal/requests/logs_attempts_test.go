@@ -91,6 +91,32 @@ func TestLogsOfARetriedBatchTask(t *testing.T) {
 	})
 }
 
+// A schedule shows its kept runs. A job that was only restarted shows them on request, since they have the same rows.
+func TestLogsOfEarlierRuns(t *testing.T) {
+	for name, tt := range map[string]struct{ schedule, want string }{"restarted": {"", "a1 b1"}, "scheduled": {"@yearly", "a1 b1 a1 b1"}} {
+		t.Run(name, func(t *testing.T) {
+			peertest.Test(t, peertest.Options{Nodes: 1}, func(t *testing.T, c *peertest.Cluster) {
+				printEpochs(c, 0)
+				n := c.Nodes[0]
+				job := peertest.Batch("sum", 1)
+				job.Restart.Policy = "no"
+				job.Schedule = tt.schedule
+				c.Did(n.Agent.Submit(t.Context(), job, api.WriteOptions{}))
+				if tt.schedule != "" {
+					c.Did(n.Agent.Restart(t.Context(), "sum", api.WriteOptions{}))
+				}
+				c.Pass(time.Minute)
+				c.Did(n.Agent.Restart(t.Context(), "sum", api.WriteOptions{}))
+				c.Pass(time.Minute)
+
+				wantCommand(c, n, "logs sum.0", tt.want, 0, "")
+				wantCommand(c, n, "logs sum.0 --grep a", "a1 a1", 0, "")
+				wantCommand(c, n, "logs sum.0 --until 90s", "a1 b1", 0, "")
+			})
+		})
+	}
+}
+
 // More tasks than can be read at once are read in turns, and still in the order of time.
 func TestLogsOfManyTasks(t *testing.T) {
 	const tasks = 600

@@ -129,6 +129,10 @@ func (l *taskLogs) listIn(w *world.World, tracker *events.Tracker, strict bool, 
 func (l *taskLogs) addSlot(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, out *logList) {
 	isBatch := j.Lifecycle().Batch
 	isCurrentRun := k.Incarnation == j.Incarnation()
+	if !isCurrentRun && !wantsEarlierRuns(j, l.options) {
+		return
+	}
+
 	a := w.AssignmentOf(k)
 	t := l.lastLog(w, j, k)
 	if t.run == "" && isCurrentRun {
@@ -153,6 +157,13 @@ func (l *taskLogs) addSlot(w *world.World, tracker *events.Tracker, j *record.Jo
 	if a != nil && a.RunEpoch() > 1 && (!isBatch || l.options.Grep != "") {
 		out.addPast(k, slotPast{epoch: a.RunEpoch(), remembered: slices.Clone(tracker.EarlierAttempts(k))})
 	}
+}
+
+// wantsEarlierRuns reports whether the logs of a batch job include its earlier runs. Without a schedule, they have done the same work as
+// the current run, and would repeat its rows.
+func wantsEarlierRuns(j *record.Job, o api.LogOptions) bool {
+	endsBeforeThisRun := !o.Until.IsZero() && o.Until.Before(time.UnixMilli(j.Incarnation()))
+	return j.Lifecycle().Scheduled || o.Grep != "" || endsBeforeThisRun
 }
 
 // lastLog returns the last attempt at a slot, and says how much the caller needs it.

@@ -29,7 +29,7 @@ The tasks are still replaced if a task has exited, an update is in progress, or 
 finds a newer image. With -d, --in-place waits for all tasks except the last.
 
 A stopped service first waits for its pre_start step to finish. A batch job with --restart no
-runs all its tasks again. The three previous runs are kept: use orch logs for their
+runs all its tasks again. The three previous runs are kept: use orch logs --until for their
 output, and orch ps --all for their results. One task of a batch job, such as parts.3, runs
 again as a new attempt, also if its node is gone. The command waits until it is complete.
 
