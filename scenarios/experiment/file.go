@@ -22,6 +22,8 @@ type File struct {
 	Expect   []Expectation
 	Text     string // the file as it was written
 
+	ListsMeasures bool // Measure is the file's own list, and not the default
+
 	variants []Case // the combinations of all settings except Nodes and Profile
 }
 

@@ -229,6 +229,7 @@ func (p *parser) file(f *File, root *yaml.Node) {
 	}
 	if measure != nil {
 		f.Measure = p.list(measure, "measure", measureNames(p.started...))
+		f.ListsMeasures = true
 		p.requireVisit(f, measure, f.Measure...)
 	} else if f.Has("visit") {
 		f.Measure = append([]string{FailedRequests, SlowestRequest}, f.Measure...)

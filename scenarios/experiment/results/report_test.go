@@ -51,6 +51,27 @@ func TestPage(t *testing.T) {
 	}
 }
 
+func TestHeadlineBeginsWithTheFirstMeasure(t *testing.T) {
+	events := whole(lab(20, results.LabEnd))
+	events = append(events, results.RequestEvents("web", []results.Request{{Node: "n2", At: 3, Took: 4}}, events)...)
+	results.Sort(events)
+
+	for measures, want := range map[string]string{
+		"moves, failed requests":           "The median number of moves was 0, and the median number of failed requests was 0.",
+		"slowest request, failed requests": "The median time of the slowest request was 4 s, and the median number of failed requests was 0.",
+		"makespan, failed requests, moves": "The median number of failed requests was 0.", // no run has a makespan
+	} {
+		r, dir := sample(t, "question: x?\nsteps: [run: {name: web}, visit: web]\nmeasure: ["+measures+"]\n")
+		testkit.Must(t, r.Add(dir, results.Run{Number: 1, Events: events}))
+		r, err := results.Read(dir)
+		testkit.Must(t, err)
+
+		if got := r.Summary(); got != want {
+			t.Errorf("%s: got %q, want %q", measures, got, want)
+		}
+	}
+}
+
 func TestRequests(t *testing.T) {
 	failure := errors.New("status 503")
 	events := whole(lab(2, results.LabUnplug, "n1"), lab(20, results.LabEnd))

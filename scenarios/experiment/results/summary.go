@@ -21,9 +21,10 @@ var subjects = map[string]string{
 	experiment.SlowestRequest: "time of the slowest request",
 }
 
-// Summary states the main result. It leaves out the repair times of faults that hit nothing.
+// Summary states the main result, beginning with the first measure that the file lists. It leaves out the repair times of faults that hit
+// nothing.
 func (r *Result) Summary() string {
-	measures := r.headlineMeasures()
+	measures := r.withFirstMeasure(r.headlineMeasures())
 	if !slices.Contains(measures, "repaired") || r.zerosNote() == "" {
 		return r.summaryOf(measures)
 	}
@@ -33,6 +34,18 @@ func (r *Result) Summary() string {
 		return r.repairSummary()
 	}
 	return r.repairSummary() + " " + r.summaryOf(others)
+}
+
+// withFirstMeasure puts the first measure of the file's own list before the others, if some run has a value for it.
+func (r *Result) withFirstMeasure(measures []string) []string {
+	isFirst := func(f Figure) bool { return f.Measure == r.File.Measure[0] }
+	if !r.File.ListsMeasures || !slices.ContainsFunc(r.Figures(), isFirst) {
+		return measures
+	}
+
+	first := r.File.Measure[0]
+	others := slices.DeleteFunc(measures, func(m string) bool { return m == first })
+	return slices.Insert(others, 0, first)
 }
 
 // summaryOf states the medians of the measures in one sentence.
