@@ -39,7 +39,7 @@ var firstFields = []string{
 }
 
 // heads has the words for those fields whose JSON names say too little.
-var heads = map[string]string{"env": "Variables", "secrets": "Files", "volumes": "Mounts", "resources": "Reserved"}
+var heads = map[string]string{"env": "Variables", "volumes": "Mounts", "resources": "Reserved"}
 
 // items says for lists of objects which members make the key of a line, and with which its value begins. Other lists are numbered.
 var items = map[string]struct {

@@ -131,7 +131,7 @@ func lacks(t *testing.T, s api.Service, query string, texts ...string) {
 func TestSpecification(t *testing.T) {
 	shows(t, newDeployed(), "?spec=shop-db", "version 3", "db:3", "serve --motd &#39;two words&#39;", "Variables",
 		"<b>PASSWORD</b> (hidden)",
-		"Files", "<b>/etc/db.conf</b> shop_conf, mode=0400", "Mounts",
+		"Secrets", "<b>/etc/db.conf</b> shop_conf, mode=0400", "Mounts",
 		"<b>/data</b> shop_data, options o=(hidden), options type=(hidden), type=volume",
 		"Limits", "<b>memory</b> 512 MiB", "Pre stop", "<b>1 command</b> flush")
 	lacks(t, newDeployed(), "?spec=shop-db", "Privileged", "Stop timeout")

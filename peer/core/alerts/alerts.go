@@ -55,7 +55,7 @@ func currentAlerts(in Input, unreachable blockedWorkByNode, events []Event) []ap
 	all = append(all, receiverAlerts(in.World)...)
 	all = append(all, addressAlerts(in)...)
 	all = append(all, domainAlerts(in)...)
-	all = append(all, projectAlerts(in.World)...)
+	all = append(all, projectAlerts(in)...)
 
 	// Job alerts are dropped if they only repeat the alert about an unreachable node.
 	jobAlerts := withFailingRequests(in, jobAndDataAlerts(in, events))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/deploys"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -22,14 +23,28 @@ func (l *Watchlist) ImagesToCheck(w *world.World, driver string) (mayPull map[st
 		return nil
 	}
 
-	mayPull = map[string]bool{}
+	var specs []*api.Job
 	for _, job := range l.next(w) {
-		if job.Spec.Driver != driver || !needsImages(w, job) {
+		if needsImages(w, job) {
+			specs = append(specs, &job.Spec)
+		}
+	}
+
+	// The alert about a partly deployed project recommends a rollback only if that can work.
+	for _, project := range deploys.All(w) {
+		if split := project.Split(); split != nil {
+			specs = append(specs, split.Specs...)
+		}
+	}
+
+	mayPull = map[string]bool{}
+	for _, spec := range specs {
+		if spec.Driver != driver {
 			continue
 		}
 
-		allowsPull := job.Spec.Pull != "never"
-		for _, image := range job.Spec.Images() {
+		allowsPull := spec.Pull != "never"
+		for _, image := range spec.Images() {
 			mayPull[image] = mayPull[image] || allowsPull
 		}
 	}
@@ -132,6 +147,19 @@ func missingImages(in Input) map[string]time.Time {
 		}
 	}
 	return missing
+}
+
+// firstMissingImage returns an image of the specs that a live node reports as unavailable, or "".
+func firstMissingImage(in Input, specs []*api.Job) string {
+	missing := missingImages(in)
+	for _, spec := range specs {
+		for _, image := range spec.Images() {
+			if _, isMissing := missing[image]; isMissing {
+				return image
+			}
+		}
+	}
+	return ""
 }
 
 // missingImageAlert builds the alert for a job's missing image. The suggested command must be run on a host that has the image or can build

@@ -92,8 +92,8 @@ func progressOfUpdate(w *world.World, job *record.Job) updateProgress {
 }
 
 // projectAlerts returns an alert for each project whose services were left on different releases.
-func projectAlerts(w *world.World) (out []api.Alert) {
-	for _, project := range deploys.All(w) {
+func projectAlerts(in Input) (out []api.Alert) {
+	for _, project := range deploys.All(in.World) {
 		split := project.Split()
 		if split == nil {
 			continue
@@ -105,14 +105,22 @@ func projectAlerts(w *world.World) (out []api.Alert) {
 			releases = append(releases, reason.New(reason.ReleaseHas, number, services).String())
 		}
 
+		message := reason.New(reason.PartlyDeployed, project.Name, strings.Join(releases, "; "), split.Good)
+		command := fmt.Sprintf(reason.RunProjectRollback, project.Name, split.Good)
+		if image := firstMissingImage(in, split.Specs); image != "" {
+			name, _, _ := strings.Cut(image, "@")
+			message = reason.New(reason.ReleaseLacksImage, message, name)
+			command = reason.RunRedeploy
+		}
+
 		out = append(out, api.Alert{
 			ID:      ID(api.AlertBetweenReleases, project.Name),
 			Kind:    api.AlertBetweenReleases,
 			About:   "project " + project.Name,
 			Project: project.Name,
 			Since:   split.Since,
-			Message: reason.New(reason.PartlyDeployed, project.Name, strings.Join(releases, "; "), split.Good).String(),
-			Command: fmt.Sprintf(reason.RunProjectRollback, project.Name, split.Good),
+			Message: message.String(),
+			Command: command,
 		})
 	}
 	return out

@@ -233,6 +233,7 @@ type Split struct {
 	Good     int              // the last good release
 	Since    time.Time        // when the newest release began
 	Services map[int][]string // by release, the names of the services that have it
+	Specs    []*api.Job       // what a rollback to the last good release would run
 }
 
 // Split describes which services run which release in a partly deployed project. It returns nil if the project is not
@@ -247,10 +248,21 @@ func (p *Project) Split() *Split {
 	services := p.servicesByRelease()
 	for number := range services {
 		if number != lastGood.Number {
-			return &Split{Good: lastGood.Number, Since: p.newest().StartedAt, Services: services}
+			return &Split{Good: lastGood.Number, Since: p.newest().StartedAt, Services: services, Specs: p.specsToRestore(lastGood)}
 		}
 	}
 	return nil
+}
+
+// specsToRestore returns the stored specs of the release's services, except for migrations, which a rollback does not run again.
+func (p *Project) specsToRestore(release *record.ProjectRelease) (specs []*api.Job) {
+	for _, service := range release.Services {
+		isMigration := p.job(service.Job) != nil && p.isMigration(release, service)
+		if spec := p.spec(service); spec != nil && !isMigration {
+			specs = append(specs, spec)
+		}
+	}
+	return specs
 }
 
 // mayBePartlyDeployed reports whether the last deploy may have updated only some of the project's services.

@@ -56,8 +56,7 @@ func (rp *rollbackPlanner) loadTarget(ctx context.Context, c console.Client, rel
 		number = defaultRollbackTarget(releases)
 	}
 	if number == 0 {
-		return api.Errorf(api.JobNotFound, "no earlier successful release found").
-			WithHint("to list releases, run: orch history -p %s; to roll back a single job, run: orch rollback JOB", project)
+		return noTargetError(project, releases)
 	}
 
 	found, err := Releases(ctx, c, project, api.ReleaseQuery{Number: number, Check: true})
@@ -76,6 +75,16 @@ func (rp *rollbackPlanner) loadTarget(ctx context.Context, c console.Client, rel
 	}
 	rp.plan.target = target
 	return nil
+}
+
+// noTargetError explains why a rollback without a release number has nothing to restore. The releases are ordered newest first.
+func noTargetError(project string, releases []api.ProjectRelease) error {
+	if len(releases) > 0 && isRollback(releases[0]) {
+		return api.Errorf(api.JobNotFound, "already rolled back to release %d, and no older release can be restored", releases[0].BackTo).
+			WithHint("to return to a newer one, find its number with orch history -p %s, and run: orch rollback -p %[1]s NUMBER", project)
+	}
+	return api.Errorf(api.JobNotFound, "no earlier successful release found").
+		WithHint("to list releases, run: orch history -p %s; to roll back a single job, run: orch rollback JOB", project)
 }
 
 // skipIfTargetRuns reports whether the rollback is unnecessary because the target release is still running after a failed

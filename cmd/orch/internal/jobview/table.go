@@ -97,6 +97,23 @@ func RunningText(job api.Job) string {
 	return fmt.Sprintf("%d/%d", s.Running, s.Wanted)
 }
 
+// inProgress is the state of a batch job that is working through its tasks.
+const inProgress = "in progress"
+
+// StateWord returns the state of a job for people. It differs from the API's state where "degraded" would mislead.
+func StateWord(job api.Job) string {
+	s := job.Status
+	switch {
+	case s == nil:
+		return "unknown"
+	case job.InProgress():
+		return inProgress
+	case s.State == api.JobDegraded && s.Running == 0 && job.Type != api.BatchJob:
+		return "unavailable"
+	}
+	return string(s.State)
+}
+
 // StatusText returns the state of a job. If the job is not as wanted, it adds the reason and the orch explain command that tells
 // more.
 func StatusText(job api.Job) string {
@@ -105,10 +122,7 @@ func StatusText(job api.Job) string {
 		return "-"
 	}
 
-	text := string(s.State)
-	if job.InProgress() {
-		text = "in progress"
-	}
+	text := StateWord(job)
 	if progress := s.Progress(); progress != "" {
 		text += ", " + progress
 	}

@@ -67,7 +67,7 @@ func TestWaitCommand(t *testing.T) {
 	f := &clitest.Fake{JobList: []api.Job{job("web", api.JobRunning), job("api", api.JobDegraded)}}
 	clitest.Orch(f, "wait", "web").Want(t, exit.Done).WantOut(t, "web\n").WantErr(t, "")
 	got := clitest.Waited(t, f, "wait --timeout 3s web api")
-	got.Want(t, exit.Waiting, "api is not running: degraded: no room").WantOut(t, "web\n").WantTook(t, 3*time.Second, 4*time.Second)
+	got.Want(t, exit.Waiting, "api is not running: unavailable: no room").WantOut(t, "web\n").WantTook(t, 3*time.Second, 4*time.Second)
 	for line, want := range map[string]int{"wait none": exit.NotFound, "wait": exit.Usage, "wait --for ever web": exit.Usage} {
 		clitest.Orch(f, strings.Fields(line)...).Want(t, want)
 	}
