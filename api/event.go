@@ -123,7 +123,7 @@ type Event struct {
 	Epoch      uint64    `json:"epoch,omitempty"`      // the attempt number; the attempt ID is Task@Epoch
 	Node       NodeID    `json:"node,omitempty"`
 	NodeName   string    `json:"node_name,omitempty"`
-	ExitCode   *int      `json:"exit_code,omitempty"` // set only if the task exited on its own
+	ExitCode   *int      `json:"exit_code,omitempty"` // the exit code of the task's program, as in Task
 	Token      string    `json:"token,omitempty"`     // the name of the API token used to make the change, if it has a name
 	Driver     string    `json:"driver,omitempty"`    // the driver that has become unavailable, or available again
 }

@@ -50,7 +50,7 @@ func TestDockerBehindOurBack(t *testing.T) {
 		}{
 			{killed, true, 1, 1, "restarted in place: killed by signal 9"},
 			{paused, true, 1, 0, "paused"},
-			{gone, false, 2, 0, ""},
+			{gone, false, 2, 1, ""},
 			{other, true, 1, 0, ""},
 		} {
 			eventually(ctx, t, n.Name+" tells of "+want.before.ID, engineTime, func(ctx context.Context) error {

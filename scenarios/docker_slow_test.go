@@ -73,7 +73,7 @@ func TestDockerSlowPrograms(t *testing.T) {
 	// long before its engine checks it
 	awaitTask(ctx, t, node, "rare.0", engineTime, func(now api.Task) bool { return now.Health == "healthy" })
 	awaitTask(ctx, t, node, "migrates.0", engineTime, func(now api.Task) bool {
-		return now.Health == "healthy" && now.Epoch == 2 && now.Restarts == 0
+		return now.Health == "healthy" && now.Epoch == 2 && now.RecentRestarts == 0
 	})
 	answers(ctx, t, migratesAt)
 	says(t, "migrates", types(0, "logs", "migrates").Stdout, "run 2")

@@ -203,7 +203,7 @@ func newTaskRow(story api.TaskStory, alerts alertList) taskRow {
 // tasks. The others have ended before, and still have a reason, which a task loses once it runs well.
 func crashes(t api.Task, alerts alertList) bool {
 	return slices.ContainsFunc(alerts.Rows, func(a alertRow) bool {
-		return a.Kind == api.AlertTaskCrashing && (a.Task == t.ID || t.Restarts+t.Failures > 0 && t.Reason != "")
+		return a.Kind == api.AlertTaskCrashing && (a.Task == t.ID || t.RecentRestarts+t.Failures > 0 && t.Reason != "")
 	})
 }
 
@@ -214,6 +214,6 @@ func (r taskRow) Enterable() bool { return r.Task.Runs() && r.Task.Unknown == ""
 func (r taskRow) failing() bool {
 	t := r.Task
 	broken := r.Class == "bad" && t.State != api.Lost
-	retrying := (r.Class == "busy" || t.State == api.Pending) && t.Restarts+t.Failures > 0
+	retrying := (r.Class == "busy" || t.State == api.Pending) && t.RecentRestarts+t.Failures > 0
 	return broken || retrying
 }

@@ -133,7 +133,7 @@ func (bd *Bidder) newAssignment(w *world.World, offer *slotOffer, verdict biddin
 	return assignment
 }
 
-// inheritHistory copies anonymous volumes, used attempts, recent crashes and recent preemptions from a slot's previous assignment.
+// inheritHistory copies anonymous volumes, restarts, used attempts, and recent crashes and preemptions from a slot's previous assignment.
 func (bd *Bidder) inheritHistory(job *record.Job, assignment, previous *record.Assignment, now time.Time) {
 	if previous.Owner() == bd.cfg.ID && !previous.Declined {
 		// The slot stays on this node. Keep track of its anonymous volumes even if this attempt never runs.
@@ -142,6 +142,7 @@ func (bd *Bidder) inheritHistory(job *record.Job, assignment, previous *record.A
 	}
 
 	assignment.DataChangedBy = previous.DataChangedBy
+	assignment.EarlierRestarts = previous.RestartsFor(assignment.Hash)
 
 	sameVersion := previous.Hash == assignment.Hash
 	crashedRecently := previous.State == api.Failed || now.Sub(previous.Crashes.Last) < record.SteadyAfter

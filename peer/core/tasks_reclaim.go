@@ -156,6 +156,7 @@ func (t *Tasks) reclaimedAssignment(
 	next.OwnedSinceEpoch = original.OwnedSince()
 	next.ReusedContainer = original.ContainerID
 	next.AcceptedAt = now
+	next.EarlierRestarts = original.TotalRestarts()
 	next.Restarts = 0
 	next.StopFirst = false
 

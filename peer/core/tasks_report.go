@@ -26,13 +26,14 @@ func (t *Tasks) noteStarting(start action.Start, now time.Time) {
 		job := t.index.Job(start.Key.Job)
 		assignment.UsedAttempts = assignment.UsedAttemptsAt(job, now)
 		assignment.UseAttempt(job, start.FailedStart)
-		if start.Restarts > assignment.Restarts && t.cfg.Restarted != nil {
-			t.cfg.Restarted(start.Key.Job)
-		}
 
+		restartsBefore := assignment.TotalRestarts()
 		isRestart := start.Restarts > 0
 		if isRestart || assignment.State == api.Accepted {
 			markStarting(assignment, start)
+		}
+		if assignment.TotalRestarts() > restartsBefore && t.cfg.Restarted != nil {
+			t.cfg.Restarted(start.Key.Job)
 		}
 	})
 }
@@ -50,6 +51,12 @@ func followsUncountedCrash(start action.Start, assignment *record.Assignment) bo
 
 // markStarting sets the assignment's state to starting, and clears the exit and health data of its previous run.
 func markStarting(assignment *record.Assignment, start action.Start) {
+	// After a steady run, the restart policy counts from 1 again.
+	followsRun := assignment.State == api.Running || assignment.RestartPending()
+	if start.Crashed && followsRun {
+		assignment.EarlierRestarts = assignment.TotalRestarts() + 1 - start.Restarts
+	}
+
 	assignment.State = api.Starting
 	assignment.Restarts = start.Restarts
 	assignment.ExitCode = nil
@@ -110,10 +117,20 @@ func (t *Tasks) applyReportedState(assignment *record.Assignment, report action.
 	if report.Container != nil {
 		t.noteContainer(assignment, report.Container, now)
 		t.volumes.RecordAnonymous(assignment, report.Container, now)
+	} else if report.State == api.Stopped {
+		t.noteStopCode(assignment)
 	}
 
 	crashed := report.Failed || newlyExited
 	recordExit(assignment, report, crashed, now)
+}
+
+// noteStopCode records how the container of a stopped attempt has exited, if the engine still lists it.
+func (t *Tasks) noteStopCode(assignment *record.Assignment) {
+	container := t.machine.listedContainer(assignment.ContainerID)
+	if container != nil && container.State == runtime.Exited {
+		assignment.StopCode = new(container.ExitCode)
+	}
 }
 
 // applyReportedFlags applies the flags that are set in the report to the assignment.

@@ -150,7 +150,7 @@ func TestDefaultAttempts(t *testing.T) {
 	asOperator(t, func(t *testing.T, o *operator) {
 		began := o.Now()
 		o.orch("run --type batch --name work bad", exit.Failed, "no attempts left (3 failed)")
-		o.orch("inspect work.0 --format {{.Attempt}}/{{.Restarts}}", exit.Done).WantOut(t, "work.0@3/0\n")
+		o.orch("inspect work.0 --format {{.Attempt}}/{{.Restarts}}", exit.Done).WantOut(t, "work.0@3/2\n")
 		o.Pass(time.Minute)
 		o.WantStarts(began, 3, "a batch task")
 

@@ -40,6 +40,12 @@ type Assignment struct {
 	StartedAt   time.Time `json:"started_at,omitzero"`
 	FinishedAt  time.Time `json:"finished_at,omitzero"`
 
+	// EarlierRestarts counts the restarts that Restarts leaves out: those of earlier attempts, and those before a steady run.
+	EarlierRestarts int `json:"earlier_restarts,omitempty"`
+	// StopCode is the exit code of a container that orch stopped. It is separate from ExitCode, from which nodes conclude that a stopped
+	// task has exited on its own.
+	StopCode *int `json:"stop_code,omitempty"`
+
 	// The next three fields have the result of the container's health checks. They are empty if it has none.
 
 	Health       runtime.Health `json:"health,omitempty"`

@@ -32,6 +32,7 @@ func DecodeAssignment(r gossip.Record) (*Assignment, error) {
 	// Clamp numbers that are out of range.
 	task.Failures = max(task.Failures, 0)
 	task.Restarts = max(task.Restarts, 0)
+	task.EarlierRestarts = max(task.EarlierRestarts, 0)
 	task.WorkingSet = clampMemory(task.WorkingSet)
 
 	task.Key = key

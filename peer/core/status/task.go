@@ -92,6 +92,7 @@ func fillCurrentRun(w *world.World, task *api.Task, job *record.Job, key record.
 		if !assignment.Declined && assignment.FinishedAt.After(task.CreatedAt) {
 			task.CreatedAt = assignment.FinishedAt
 		}
+		task.Restarts = assignment.RestartsFor(task.TemplateHash)
 		return
 	}
 
@@ -219,12 +220,15 @@ func copyAssignmentFields(w *world.World, task *api.Task, job *record.Job, assig
 	task.Node = assignment.Owner()
 	task.NodeName = w.NameOf(assignment.Owner())
 	task.ContainerID = assignment.ContainerID
-	task.PID = assignment.PID
 	task.Auction = assignment.AuctionID
+	if !assignment.State.Final() {
+		task.PID = assignment.PID
+	}
 
-	task.Restarts = assignment.Restarts
+	task.Restarts = assignment.TotalRestarts()
+	task.RecentRestarts = assignment.Restarts
 	task.Failures = assignment.Failures
-	task.ExitCode = assignment.ExitCode
+	task.ExitCode = assignment.ShownExitCode(job.Lifecycle().Batch)
 	task.Unproven = assignment.BlocksUpdate(job)
 	task.LackedCapacity = assignment.LackedCapacity()
 	task.AtNodeLimit = assignment.AtNodeLimit

@@ -23,9 +23,10 @@ const maxMessage = 500
 // PendingAfter is how long a slot has no node before there is an event about it. Most are placed at once.
 const PendingAfter = time.Second
 
-// A Builder makes events from records. Name returns the name of a node.
+// A Builder makes events from records.
 type Builder struct {
-	Name func(api.NodeID) string
+	Name    func(api.NodeID) string // returns the name of a node
+	IsBatch func(job string) bool
 }
 
 // UID returns the UID of an event, which is the same on all nodes that see the same change.
@@ -183,11 +184,10 @@ func (b Builder) progress(before, after *record.Assignment, at time.Time) (out [
 	fresh := before == nil
 	restarted := after.Restarts > 0
 	if !fresh {
-		restarted = after.Restarts > before.Restarts
+		restarted = after.TotalRestarts() > before.TotalRestarts()
 	}
 	if restarted && !after.State.Final() {
-		out = append(out, b.event(api.EventTaskExited, after, exitedAt(before, at),
-			fmt.Sprintf("%s; restarted in place (%d)", cmp.Or(after.WhyEnded(), "exited"), after.Restarts)))
+		out = append(out, b.exited(before, after, at))
 	}
 	changed := fresh || before.State != after.State
 	switch after.State {
@@ -224,7 +224,7 @@ func AttemptOf(a *record.Assignment) string {
 func (b Builder) event(t api.EventType, a *record.Assignment, at time.Time, detail string) api.Event {
 	e := api.Event{
 		Type: t, Time: at, Job: a.Key.Job, Life: a.Key.Incarnation, Task: a.Key.String(), Epoch: a.RunEpoch(), Node: a.Owner(),
-		NodeName: b.Name(a.Owner()), UID: UID(t, a.Key, a.RunEpoch(), a.Owner(), a.Restarts),
+		NodeName: b.Name(a.Owner()), UID: UID(t, a.Key, a.RunEpoch(), a.Owner(), a.TotalRestarts()),
 	}
 	e.Message = AttemptOf(a) + " on " + e.NodeName
 	if detail != "" {
@@ -261,6 +261,18 @@ func runsSince(before, after *record.Assignment, written time.Time) time.Time {
 		return written
 	}
 	return after.StartedAt
+}
+
+// exited returns the event about a task that is restarted in place. Before is its previous record, or nil.
+func (b Builder) exited(before, after *record.Assignment, at time.Time) api.Event {
+	detail := fmt.Sprintf("%s; restarted in place (%d)", cmp.Or(after.WhyEnded(), "exited"), after.TotalRestarts())
+	e := b.event(api.EventTaskExited, after, exitedAt(before, at), detail)
+
+	hasCrashed := before != nil && after.Crashes.Last.After(before.StartedAt)
+	if code := after.Crashes.ExitCode; hasCrashed && code != 0 {
+		e.ExitCode = &code
+	}
+	return e
 }
 
 // exitedAt returns when a task exited that is restarted in place at the time restarted. Before is its previous record, or nil.
@@ -307,7 +319,7 @@ func (b Builder) final(a *record.Assignment, at time.Time) api.Event {
 		detail += fmt.Sprintf(" (%d attempts in a row)", a.Failures)
 	}
 	e := b.event(t, a, at, detail)
-	e.ExitCode = a.ExitCode
+	e.ExitCode = a.ShownExitCode(b.IsBatch(a.Key.Job))
 	return e
 }
 

@@ -20,7 +20,10 @@ import (
 var dawn = time.Date(2026, 1, 2, 6, 0, 0, 0, time.UTC)
 
 // teller uses the ids of nodes as their names.
-var teller = events.Builder{Name: func(id api.NodeID) string { return string(id) }}
+var teller = events.Builder{
+	Name:    func(id api.NodeID) string { return string(id) },
+	IsBatch: func(string) bool { return false },
+}
 
 // node returns a node as another one sees it.
 func node(id api.NodeID, boot string, status api.NodeStatus, why string) events.Node {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -65,10 +64,8 @@ func (t *Tracker) supersede(old, next *record.Assignment, now time.Time) {
 		until := now
 		if since := t.cfg.Core.Peers.GoneSince(old.Owner()); !since.IsZero() {
 			a.Ended, until = "lost", since
-		} else if next.AuctionKind == reason.KindOwnerFailed(t.builder.Name(old.Owner())) {
-			a.Ended = "lost" // as the auctioneer says; this node has yet to see it
 		} else {
-			a.Ended = "moved"
+			a.Ended = howSuperseded(old, next)
 		}
 		if until.Before(a.From) { // clocks differ
 			until = a.From
@@ -80,6 +77,19 @@ func (t *Tracker) supersede(old, next *record.Assignment, now time.Time) {
 	s.attempts = s.attempts[max(0, len(s.attempts)-attemptsKept):]
 }
 
+// howSuperseded returns how an attempt has ended that was still live in the last record that this node saw of it.
+func howSuperseded(old, next *record.Assignment) string {
+	switch {
+	case next.AuctionKind.PresumesOwnerLost():
+		return "lost" // a spare starts before the node is declared dead
+	case next.Failures > old.Failures:
+		return string(api.Failed)
+	case next.Hash != old.Hash || next.Owner() == old.Owner():
+		return "replaced"
+	}
+	return "moved"
+}
+
 // attemptOf returns what a record says about its attempt.
 func attemptOf(a *record.Assignment) api.Attempt {
 	out := api.Attempt{
@@ -88,6 +98,9 @@ func attemptOf(a *record.Assignment) api.Attempt {
 	}
 	if a.State.Final() {
 		out.Ended, out.Until = string(a.State), record.TimeOrNil(a.FinishedAt)
+	}
+	if a.State == api.Stopped && a.NoRestart {
+		out.Ended = string(api.Complete) // a service's task that has exited with code 0
 	}
 	return out
 }

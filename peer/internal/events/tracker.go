@@ -60,8 +60,16 @@ type figures struct {
 // NewTracker returns a tracker that has seen nothing yet.
 func NewTracker(cfg TrackerConfig) *Tracker {
 	return &Tracker{
-		cfg: cfg, builder: Builder{Name: func(id api.NodeID) string { return NodeName(cfg.Core, id) }},
+		cfg: cfg, builder: builderFor(cfg.Core),
 		slots: map[record.SlotKey]*slotHistory{}, broke: map[api.NodeID]time.Time{},
+	}
+}
+
+// builderFor returns a builder that looks up nodes and jobs in the core.
+func builderFor(c *core.Core) Builder {
+	return Builder{
+		Name:    func(id api.NodeID) string { return NodeName(c, id) },
+		IsBatch: func(job string) bool { return c.Table.Job(job).Lifecycle().Batch },
 	}
 }
 

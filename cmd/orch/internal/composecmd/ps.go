@@ -50,6 +50,9 @@ type publisher struct {
 
 func (p publisher) address() string { return net.JoinHostPort(p.URL, strconv.Itoa(p.PublishedPort)) }
 
+// unknownExitCode stands for the code of a task that has ended without one, since scripts take 0 for success.
+const unknownExitCode = -1
+
 // containers returns the tasks of s as they are at that time. PublishOn is [api.Node.PublishOn].
 func (s snapshot) containers(now time.Time, publishOn string) (all []container) {
 	orphans := namesOf(s.orphans())
@@ -64,6 +67,8 @@ func (s snapshot) containers(now time.Time, publishOn string) (all []container) 
 		}
 		if t.ExitCode != nil {
 			c.ExitCode = *t.ExitCode
+		} else if t.FinishedAt != nil && !t.Runs() || t.State == api.Lost {
+			c.ExitCode = unknownExitCode
 		}
 
 		c.State, c.Status = stateOf(job, t, c.ExitCode, now)
@@ -108,7 +113,7 @@ func stateOf(job api.Job, t api.Task, code int, now time.Time) (state, status st
 		return "restarting", fmt.Sprintf("Restarting (%d) %s", code, ended)
 	case t.State.Final():
 		return "exited", fmt.Sprintf("Exited (%d) %s", code, ended)
-	case t.ExitCode != nil:
+	case t.FinishedAt != nil:
 		return "restarting", fmt.Sprintf("Restarting (%d) %s", code, ended)
 	}
 	return "created", strings.TrimSuffix(fmt.Sprintf("Created (%s): %s", t.State, t.Reason), ": ")

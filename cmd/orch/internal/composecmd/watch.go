@@ -88,16 +88,25 @@ type taskEnd struct {
 
 func (e taskEnd) String() string { return fmt.Sprintf("%s exited with code %d", e.task, e.code) }
 
+// exitCodeOf returns the task's exit code, or nil if it has not ended. A task that has failed for good without one gets [unknownExitCode].
+func exitCodeOf(t api.Task) *int {
+	if t.ExitCode == nil && t.State == api.Failed && t.Over {
+		return new(unknownExitCode)
+	}
+	return t.ExitCode
+}
+
 // endsSince returns the tasks of services whose programs have ended by themselves after before.
 func (s snapshot) endsSince(before snapshot) (ends []taskEnd) {
 	for _, t := range s.tasks {
 		job := s.jobOf(t)
 		known := slices.ContainsFunc(before.tasks, func(old api.Task) bool {
-			return old.Attempt == t.Attempt && old.Life == t.Life && old.Restarts == t.Restarts && old.ExitCode != nil
+			return old.Attempt == t.Attempt && old.Life == t.Life && old.Restarts == t.Restarts && exitCodeOf(old) != nil
 		})
 		stopped := t.State == api.Stopping || t.State == api.Stopped
-		if t.ExitCode != nil && !known && !stopped && !isStep(job) && !deploy.IsOneOff(job) && job.Schedule == "" {
-			ends = append(ends, taskEnd{t.ID, s.serviceOf(job), *t.ExitCode})
+		code := exitCodeOf(t)
+		if code != nil && !known && !stopped && !isStep(job) && !deploy.IsOneOff(job) && job.Schedule == "" {
+			ends = append(ends, taskEnd{t.ID, s.serviceOf(job), *code})
 		}
 	}
 	return ends
@@ -148,20 +157,24 @@ func newWaitCommand(s *session) *cobra.Command {
 func (s *session) awaitEnds(cmd *cobra.Command, p *project, jobs []string) (code int, err error) {
 	err = cli.WithClient(s.env, cmd, func(ctx context.Context, c console.Client) error {
 		seen := map[string]bool{}
+		open := false
 		p.await(ctx, c, func(now snapshot) bool {
 			tasks := filter(now.tasks, func(t api.Task) bool { return slices.Contains(jobs, t.Job) })
 			for _, t := range tasks {
-				if t.ExitCode != nil && !seen[t.ID] {
+				if exited := exitCodeOf(t); exited != nil && !seen[t.ID] {
 					seen[t.ID] = true
-					code = cmp.Or(code, *t.ExitCode)
-					fmt.Fprintln(s.env.Stdout, taskEnd{task: t.ID, code: *t.ExitCode})
+					code = cmp.Or(code, *exited)
+					fmt.Fprintln(s.env.Stdout, taskEnd{task: t.ID, code: *exited})
 				}
 			}
-			open := slices.ContainsFunc(tasks, func(t api.Task) bool { return !seen[t.ID] })
+			open = slices.ContainsFunc(tasks, func(t api.Task) bool { return !seen[t.ID] })
 			return len(tasks) > 0 && !open || now.haveEnded(jobs)
 		})
 		if ctx.Err() == nil && len(seen) == 0 {
 			return errors.New("the services were stopped or removed, and no task has an exit code")
+		}
+		if ctx.Err() == nil && open && code == 0 {
+			return errors.New("some tasks have ended without an exit code")
 		}
 		return ctx.Err()
 	})

@@ -130,7 +130,7 @@ func willBeRetried(status progress.Status) bool {
 		return false
 	}
 	for _, task := range status.Tasks {
-		if task.MayRun() && task.Restarts > 0 {
+		if task.MayRun() && task.RecentRestarts > 0 {
 			return true
 		}
 	}

@@ -65,5 +65,5 @@ func isStartingUp(task api.Task) bool {
 	if awaitsWriter(task) || awaitsDisk(task) {
 		return false
 	}
-	return task.State.Live() && task.Health != "unhealthy" && task.Restarts == 0 && task.Failures == 0
+	return task.State.Live() && task.Health != "unhealthy" && task.RecentRestarts == 0 && task.Failures == 0
 }
