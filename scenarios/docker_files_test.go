@@ -12,8 +12,8 @@ import (
 )
 
 // TestDockerFiles runs a task that counts its starts in two files: one in a directory for which its image wants a
-// volume, and one that is in no volume at all. Both have to be there after a crash, after orch restart and after a
-// restart of the engine, with the host name and the log, as with Docker. The first is there after an update too.
+// volume, and one that is in no volume at all. Both have to be there after a crash, after orch restart --in-place and after a
+// restart of the engine, with the host name and the log, as with Docker. Only the first is there after orch restart and an update.
 func TestDockerFiles(t *testing.T) {
 	parallel(t)
 	ctx, lab, second := startWithSecond(t, 1)
@@ -49,7 +49,7 @@ func TestDockerFiles(t *testing.T) {
 	wrote(log...)
 	for i, again := range []func(){
 		func() { must(t, engine.ContainerKill(ctx, first, "SIGKILL")) },
-		func() { types(0, "restart", "db") },
+		func() { types(0, "restart", "--in-place", "db") },
 		func() { second.Stop(); second.Start() },
 	} {
 		again()
@@ -57,8 +57,10 @@ func TestDockerFiles(t *testing.T) {
 		log = append(log, run, run, host)
 		wrote(log...)
 	}
-	types(0, "update", "db", "-e", "VERSION=2")
-	wrote("run 5", "run 1", inspect(ctx, t, engine, taskAt(ctx, t, asked, "db.0").ContainerID).Config.Hostname)
+	for i, replace := range [][]string{{"restart", "db"}, {"update", "db", "-e", "VERSION=2"}} {
+		types(0, replace...)
+		wrote(fmt.Sprint("run ", i+5), "run 1", inspect(ctx, t, engine, taskAt(ctx, t, asked, "db.0").ContainerID).Config.Hostname)
+	}
 	listed := types(0, "volume", "ls")
 	says(t, "the list", listed.Stdout, "/data of db.0")
 	types(0, "rm", "--volumes", "db")

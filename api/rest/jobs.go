@@ -19,6 +19,8 @@ var (
 		about: "how long to wait for the tasks to exit before killing them, for this request only, such as 5s; at most 1h"}
 	noRunParam = parameter{name: "no_run", schema: schema{Type: "boolean"},
 		about: "resume the schedule of a stopped job without starting a run now"}
+	recreateParam = parameter{name: "recreate", schema: schema{Type: "boolean"},
+		about: "also give new containers to tasks that are stopped or have exited, instead of starting their old ones"}
 	forceParam = parameter{name: "force", schema: schema{Type: "boolean"},
 		about: "kill the tasks without a graceful shutdown"}
 	acceptParam = parameter{name: "accept", schema: schema{Type: "string"},
@@ -99,9 +101,9 @@ var (
 	restartJob = nameWriteRoute(api.Service.Restart, route{
 		id: "restartJob", method: "POST", path: "/v1/jobs/{name}/restart",
 		rights: rights{read: no, deploy: ownJobs},
-		query:  []parameter{stopTimeoutParam, noRunParam},
+		query:  []parameter{stopTimeoutParam, noRunParam, recreateParam},
 		fails:  append(slices.Clone(jobWriteErrors), api.PortTaken, api.VolumeInUse, api.StepBlocked),
-		about:  "start a stopped job, or replace the tasks of a running one",
+		about:  "start a stopped job, or replace the tasks of a running one with new containers",
 	})
 	listTasksOfJob = jsonRoute((*Server).tasksOfJob, route{
 		id: "listTasksOfJob", method: "GET", path: "/v1/jobs/{name}/tasks",
@@ -278,7 +280,16 @@ func (c *Client) Restart(ctx context.Context, name string, o api.WriteOptions) (
 	if o.NoRun {
 		query.Set(noRunParam.name, "true")
 	}
-	return c.write(ctx, restartJob, request{name: name, query: query, opts: o})
+	if o.Recreate {
+		query.Set(recreateParam.name, "true")
+	}
+
+	written, err := c.write(ctx, restartJob, request{name: name, query: query, opts: o})
+	if o.Recreate && api.CodeOf(err) == api.BadQuery { // a node of 0.9.0 lacks the parameter, but must still restart jobs
+		o.Recreate = false
+		return c.Restart(ctx, name, o)
+	}
+	return written, err
 }
 
 // stopTimeoutQuery encodes o.StopTimeout, if set, as a query.

@@ -130,6 +130,10 @@ func nameWriteRoute(do func(api.Service, context.Context, string, api.WriteOptio
 		if err != nil {
 			return api.Written{}, err
 		}
+		o.Recreate, err = boolParameter(r.URL.Query(), recreateParam.name) // likewise
+		if err != nil {
+			return api.Written{}, err
+		}
 		if err := readStopTimeout(r.URL.Query(), &o); err != nil { // only stopJob and restartJob can have it
 			return api.Written{}, err
 		}

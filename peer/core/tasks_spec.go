@@ -87,7 +87,7 @@ func (t *Tasks) containerEnv(start action.Start, jobEnv map[string]string) map[s
 }
 
 // reusableContainer returns the ID of a stopped container to start again, or "" if there is none to reuse. Reuse lets a
-// task keep its files after `orch restart` and `orch stop`, as it would with Docker.
+// task keep its files when it is stopped and started again, as it would with Docker.
 func (t *Tasks) reusableContainer(job *record.Job, assignment *record.Assignment, start action.Start) string {
 	if assignment.Epoch() != start.Epoch {
 		return ""
@@ -127,7 +127,7 @@ func mayReuseContainer(job *record.Job, assignment *record.Assignment) bool {
 	return len(job.Spec.CopiesRead(assignment.Key.Slot)) == 0
 }
 
-// isResumable reports whether the container has run with the job's latest spec and has exited, so that it can start again.
+// isResumable reports whether the container has exited and can start again, because no update or restart has asked for a new one.
 func isResumable(container *action.Container, job *record.Job, assignment *record.Assignment) bool {
 	if container.State != runtime.Exited || container.StartedAt.IsZero() {
 		return false
@@ -136,8 +136,7 @@ func isResumable(container *action.Container, job *record.Job, assignment *recor
 		return false // the task has since run on another node
 	}
 
-	hasLatestSpec := job.SpecWithHash(container.Labels.TemplateHash) == &job.Spec
-	return hasLatestSpec && container.Driver == job.Spec.Driver
+	return job.KeepsContainersWith(container.Labels.TemplateHash) && container.Driver == job.Spec.Driver
 }
 
 // networkFor returns the ID of the container whose network namespace a sidecar's slot should join. It returns "" if the

@@ -23,9 +23,11 @@ func NewRestartCommand(env *console.Env) *cobra.Command {
 		Use:   "restart JOB|TASK...",
 		Short: "Restart jobs or tasks, or start stopped jobs",
 		Long: `Start stopped jobs, or replace the tasks of running jobs one at a time, and wait until all
-are running. A single task, such as web.2, restarts in its existing container and keeps its
-files. Use --in-place to restart every task of a job this way, like orch compose restart.
-The tasks are still replaced if a task has exited, an update is in progress, or --pull always
+are running. Each task gets a new container, and keeps only its volumes.
+
+A single task, such as web.2, restarts in its existing container and keeps its files. Use
+--in-place to restart or start every task of a job this way, like orch compose restart. The
+tasks are still replaced if only some have exited, an update is in progress, or --pull always
 finds a newer image. With -d, --in-place waits for all tasks except the last.
 
 A stopped service first waits for its pre_start step to finish. A batch job with --restart no
@@ -46,7 +48,7 @@ A scheduled job runs immediately, unless --no-run is given, and then resumes its
 		},
 	})
 	cmd.Flags().BoolVar(&options.NoRun, "no-run", false, "resume the schedule of a stopped job without running it now")
-	cmd.Flags().BoolVar(&options.InPlace, "in-place", false, "keep the containers of running tasks, including files outside volumes")
+	cmd.Flags().BoolVar(&options.InPlace, "in-place", false, "keep the containers, including files outside volumes")
 	cli.ProjectFlag(env, cmd, &project)
 	return ch.withStopTimeout(cmd)
 }
