@@ -29,6 +29,7 @@ type Exec struct {
 	Cols       int               `json:"cols,omitempty"`       // the width of the terminal
 	Detach     bool              `json:"detach,omitempty"`     // return once the command starts; it keeps running, with output discarded
 	Archive    *Archive          `json:"archive,omitempty"`    // copy files instead of running a command
+	Signal     string            `json:"signal,omitempty"`     // send this signal, such as "HUP", to the task's main process instead
 }
 
 // Validate returns an Invalid error that lists all invalid fields of e, or nil. It makes only the checks that apply on every node.
@@ -36,10 +37,13 @@ func (e Exec) Validate() error {
 	var bad fieldErrors
 	size := 0
 	words := append([]string{e.User, e.Workdir}, e.Command...)
-	if e.Archive != nil {
+	switch {
+	case e.Signal != "":
+		e.validateSignal(&bad)
+	case e.Archive != nil:
 		e.validateArchive(&bad)
 		words = append(words, e.Archive.Path)
-	} else {
+	default:
 		e.validateProgram(&bad)
 	}
 	for _, name := range slices.Sorted(maps.Keys(e.Env)) {
@@ -76,6 +80,18 @@ func (e Exec) validateProgram(bad *fieldErrors) {
 	}
 	if e.Detach && (e.Main || e.Stdin || e.TTY) {
 		bad.add("detach", "cannot be combined with main, stdin or tty")
+	}
+}
+
+// validateSignal adds the validation errors of e to bad. e.Signal must not be empty.
+func (e Exec) validateSignal(bad *fieldErrors) {
+	if !signalName.MatchString(strings.ToUpper(e.Signal)) {
+		bad.add("signal", "invalid signal %.40q: expected a name such as SIGHUP, or a number", e.Signal)
+	}
+
+	runs := len(e.Command) > 0 || e.Main || e.Detach || e.Stdin || e.TTY || e.Privileged
+	if runs || e.Archive != nil || len(e.Env) > 0 || e.User != "" || e.Workdir != "" {
+		bad.add("signal", "cannot be combined with other fields")
 	}
 }
 

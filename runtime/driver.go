@@ -79,7 +79,8 @@ type Driver interface {
 	// engine leaves it running, the error is ErrLeftRunning.
 	//
 	// With e.Detach, Exec returns once the command has started, which then ends with its container at the latest. With e.Archive, it
-	// copies files and runs nothing; a driver whose tasks have no files of their own refuses that.
+	// copies files and runs nothing; a driver whose tasks have no files of their own refuses that. With e.Signal, it signals the
+	// container's main process and runs nothing; an unknown signal is an Invalid error.
 	Exec(ctx context.Context, id string, e api.Exec, c api.ExecClient) (api.ExecEnd, error)
 }
 

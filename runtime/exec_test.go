@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/internal/drivertest"
 )
 
 // execCommands has what the tests run, by driver.
@@ -60,7 +61,28 @@ func TestExecInTasks(t *testing.T) {
 			for _, what := range []string{"wait", "hold"} {
 				t.Run("client gone, "+what, func(t *testing.T) { testExecClientGone(t, r, id, commands[what]) })
 			}
+			t.Run("signal to the task", func(t *testing.T) { testSignalTask(t, r, id) })
 		})
+	}
+}
+
+// testSignalTask checks that a signal reaches the main process of the task, which then exits.
+func testSignalTask(t *testing.T, r rig, id string) {
+	send := func(signal string) error {
+		_, err := r.Exec(t.Context(), id, api.Exec{Signal: signal}, api.ExecClient{})
+		return err
+	}
+	if err := send("NOSUCH"); api.CodeOf(err) != api.Invalid {
+		t.Errorf("an unknown signal: got %v, want the code %s", err, api.Invalid)
+	}
+
+	testkit.Must(t, send("winch")) // programs ignore it
+	testkit.Must(t, send("9"))
+	if got := drivertest.AwaitExit(t, r.Driver, id).ExitCode; got != 128+9 {
+		t.Errorf("got the exit code %d, want 137", got)
+	}
+	if err := send("SIGHUP"); !errors.Is(err, runtime.ErrNotFound) {
+		t.Errorf("after the exit: got %v, want %v", err, runtime.ErrNotFound)
 	}
 }
 

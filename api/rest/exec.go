@@ -17,7 +17,7 @@ var execInTask = route{
 	out: api.ExecEntry{}, media: textOrLines, handle: (*Server).exec,
 	fails: execErrors,
 	about: `run a command in a task, or in a job's only running task: {"command":["ls","-l"]}; streams the output, with ` +
-		`the exit code in the Orch-Exit-Code trailer`,
+		`the exit code in the Orch-Exit-Code trailer. To signal the task's main process instead: {"signal":"HUP"}`,
 }
 
 // headerExitCode is the trailer with the exit code of a command whose output is sent as text.

@@ -22,7 +22,7 @@ func TestExec(t *testing.T) {
 		equal(t, "error", err, nil)
 		equal(t, "stdout", out.String() == "cat -"+input, true)
 		equal(t, "stderr", errs.String(), "web.0")
-		equal(t, "call", f.called(), []string{"exec web.0{[cat -] false map[A:b] 1:2 / false true false 0 0 false <nil>}"})
+		equal(t, "call", f.called(), []string{"exec web.0{[cat -] false map[A:b] 1:2 / false true false 0 0 false <nil> }"})
 
 		control := make(chan api.ExecControl, 1)
 		control <- api.ExecControl{Rows: 24, Cols: 80}

@@ -48,6 +48,9 @@ func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClie
 	if err := d.permit(api.Access{Privileged: e.Privileged}); err != nil {
 		return api.ExecEnd{}, api.Errorf(api.Invalid, "a privileged command cannot run: %v", err)
 	}
+	if e.Signal != "" {
+		return api.ExecEnd{}, d.signalMain(ctx, in.ID, e.Signal)
+	}
 	if e.Archive != nil {
 		return api.ExecEnd{}, d.archive(ctx, in, *e.Archive, c)
 	}

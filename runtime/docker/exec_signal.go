@@ -10,8 +10,10 @@ import (
 	"strings"
 	"time"
 
+	cerrdefs "github.com/containerd/errdefs"
 	"golang.org/x/sys/unix"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/docker/internal/engine"
 )
@@ -25,6 +27,20 @@ const (
 
 // errNotHere is the error if the agent cannot see the processes of a container.
 var errNotHere = errors.New("the agent cannot see the command's processes: the agent must run on the same host as the docker engine")
+
+// signalMain sends a user's signal to the main process of a container.
+func (d *Driver) signalMain(ctx context.Context, id, signal string) error {
+	err := d.engine.Do(ctx, engine.CallTime, func(ctx context.Context, conn *engine.Conn) error {
+		return conn.ContainerKill(ctx, id, signal)
+	})
+	switch {
+	case cerrdefs.IsInvalidArgument(err):
+		return api.Errorf(api.Invalid, "unknown signal %s", signal)
+	case cerrdefs.IsConflict(err), cerrdefs.IsNotFound(err):
+		return runtime.ErrNotFound
+	}
+	return err
+}
 
 // signal sends a signal such as "INT" to the process group of the command.
 func (x *execution) signal(ctx context.Context, name string) error {

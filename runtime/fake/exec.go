@@ -13,7 +13,7 @@ import (
 
 // Exec writes the words of the command to stdout, followed by the client's input if e.Stdin is set. The command "wait" then runs until
 // its container ends, and "false" exits with 1. The main program of an attended task writes nothing, and takes the RunFor of its
-// container. A detached command does nothing.
+// container. A detached command does nothing, and a signal is only noted in the history.
 func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClient) (api.ExecEnd, error) {
 	d.mu.Lock()
 	box := d.containers[id]
@@ -21,6 +21,12 @@ func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClie
 	d.mu.Unlock()
 	if !runs {
 		return api.ExecEnd{}, fmt.Errorf("exec in %.80q: %w", id, runtime.ErrNotFound)
+	}
+	if e.Signal != "" {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.note(Signaled, box)
+		return api.ExecEnd{}, nil
 	}
 	if e.Archive != nil {
 		return api.ExecEnd{}, d.archive(box, e.Archive.Action, c)

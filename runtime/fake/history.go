@@ -14,6 +14,7 @@ type Event string
 const (
 	Starting Event = "starting" // Start was called
 	Ran      Event = "ran"
+	Signaled Event = "signaled" // Exec was called with a signal
 	Stopping Event = "stopping" // Stop was called
 	Ended    Event = "ended"    // for whatever reason
 	Gone     Event = "gone"     // removed, vanished, replaced, or failed to start

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -41,6 +42,9 @@ func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClie
 	if err != nil {
 		return api.ExecEnd{}, fmt.Errorf("cannot run the command: %w", err)
 	}
+	if e.Signal != "" {
+		return api.ExecEnd{}, d.signalMain(ctx, a, e.Signal)
+	}
 	if e.Main {
 		return api.ExecEnd{}, api.Errorf(api.Invalid, "the command of task %s is already running", a.labels.Task().Slot())
 	}
@@ -70,6 +74,28 @@ func (d *Driver) Exec(ctx context.Context, id string, e api.Exec, c api.ExecClie
 		return notRun(e, err), nil
 	}
 	return x.run(ctx, c.Control)
+}
+
+// signalMain sends a user's signal to the command of an attempt, which is the only child of its wrapper.
+func (d *Driver) signalMain(ctx context.Context, a attempt, name string) error {
+	signal := unix.SignalNum("SIG" + strings.TrimPrefix(strings.ToUpper(name), "SIG"))
+	if number, err := strconv.Atoi(name); err == nil {
+		signal = unix.Signal(number)
+	}
+	if signal == 0 {
+		return api.Errorf(api.Invalid, "unknown signal %s", name)
+	}
+
+	const wrapperSeen = true
+	all, err := d.processesOf(ctx, a, wrapperSeen)
+	if err != nil {
+		return err
+	}
+	at := slices.IndexFunc(all, func(p process) bool { return p.parent == a.wrapper.PID })
+	if at < 0 {
+		return runtime.ErrNotFound
+	}
+	return unix.Kill(all[at].pid, signal)
 }
 
 // startDetached starts cmd without input and output, and does not wait for its end.

@@ -29,6 +29,7 @@ const dirVariable = "ORCH_DIR"
 //	                         if it cannot tell
 type process struct {
 	pid      int
+	parent   int
 	group    int
 	session  int
 	stamp    string

@@ -38,7 +38,7 @@ func processes() ([]process, error) {
 func processOf(k *unix.KinfoProc) process {
 	start := k.Proc.P_starttime
 	return process{
-		pid: int(k.Proc.P_pid), group: int(k.Eproc.Pgid), session: int(k.Eproc.Pgid),
+		pid: int(k.Proc.P_pid), parent: int(k.Eproc.Ppid), group: int(k.Eproc.Pgid), session: int(k.Eproc.Pgid),
 		stamp:  fmt.Sprintf("%d.%06d", start.Sec, start.Usec),
 		zombie: k.Proc.P_stat == szomb,
 	}

@@ -72,6 +72,10 @@ func stat(pid int) (process, bool) {
 	field := func(n int) string { return f[n-3] }
 	p := process{pid: pid, stamp: bootID() + "/" + field(22), zombie: strings.Contains("ZX", field(3))}
 	var err error
+	p.parent, err = strconv.Atoi(field(4))
+	if err != nil {
+		return process{}, false
+	}
 	p.group, err = strconv.Atoi(field(5))
 	if err != nil {
 		return process{}, false
