@@ -71,6 +71,9 @@ type DeployedService struct {
 	Job       string            `json:"job"`
 	Image     string            `json:"image,omitempty"`      // the image reference as the user wrote it
 	DependsOn map[string]string `json:"depends_on,omitempty"` // the condition for each service, as in Compose
+	// Sources has an opaque hash for each local file or directory of the service. It covers the computer, the project's directory, and the
+	// paths on that computer and in the container. A restart sends an edited file only if its hash is listed.
+	Sources []string `json:"sources,omitempty"`
 }
 
 // ReleasedService is a service in one release of its project.
@@ -240,6 +243,9 @@ func (b ReleaseBegin) Validate() error {
 		}
 		checkDeployText(&bad, at+"/name", s.Name)
 		checkDeployText(&bad, at+"/image", s.Image)
+		for k, source := range s.Sources {
+			checkDeployText(&bad, fmt.Sprintf("%s/sources/%d", at, k), source)
+		}
 		jobs[s.Job], names[s.Name] = true, true
 	}
 	return bad.invalid("the release is not valid")

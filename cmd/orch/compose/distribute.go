@@ -186,15 +186,15 @@ func (p part) mountDistributed(at []string, m bindMount, readOnly bool) bool {
 
 // configName returns the name in the cluster of the config that stands for the local file source. It does not depend on the
 // directory in which the project lies.
-func (p part) configName(source string) string {
-	from, err := filepath.Rel(p.Project.WorkingDir, source)
+func (p *Project) configName(source string) string {
+	from, err := filepath.Rel(p.WorkingDir, source)
 	if err != nil || isTimeZoneFile(source) {
 		from = source
 	}
 	sum := sha256.Sum256([]byte(from))
 	base := notInNames.ReplaceAllString(path.Base(source), "")
-	room := max(0, 54-len(p.Project.Name)) // names have at most 64 characters
-	return strings.Trim(p.Project.Name+"_"+base[:min(len(base), 20, room)], "_.-") + "_" + hex.EncodeToString(sum[:4])
+	room := max(0, 54-len(p.Name)) // names have at most 64 characters
+	return strings.Trim(p.Name+"_"+base[:min(len(base), 20, room)], "_.-") + "_" + hex.EncodeToString(sum[:4])
 }
 
 // Copy is a file or directory of this machine of which each task gets a copy, so that it can run anywhere.

@@ -312,7 +312,16 @@ func (e *Edit) mergeIfUnchanged(release *record.ProjectRelease) {
 	}
 
 	if predecessor.Outcome != api.DeploySucceeded {
-		e.writable(predecessor).Outcome = release.Outcome
+		predecessor = e.writable(predecessor)
+		predecessor.Outcome = release.Outcome
+	}
+
+	// The same files may now come from another computer or directory.
+	for _, service := range release.Services {
+		if !slices.Equal(service.Sources, serviceIn(predecessor, service.Job).Sources) {
+			predecessor = e.writable(predecessor)
+			serviceIn(predecessor, service.Job).Sources = service.Sources
+		}
 	}
 	e.remove(release)
 }

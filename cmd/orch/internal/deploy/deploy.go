@@ -32,7 +32,7 @@ func (d Deployer) Deploy(ctx context.Context, r Request) error {
 	if err := op.files.readToDeploy(ctx, r.PolicyOrService, r.UsageHint); err != nil {
 		return err
 	}
-	op.plan.captureReleaseInfo()
+	op.plan.captureReleaseInfo(op.files.project)
 
 	return d.Session.Connect(ctx, func(ctx context.Context, c console.Client) error {
 		return op.locked(ctx, c, op.deploy, op.showJobs)

@@ -169,7 +169,7 @@ func (oo *oneOff) deployDependencies(ctx context.Context, c console.Client, serv
 	if err := deployOp.files.makePlan(); err != nil {
 		return err
 	}
-	deployOp.plan.captureReleaseInfo()
+	deployOp.plan.captureReleaseInfo(deployOp.files.project)
 	return deployOp.locked(ctx, c, deployOp.deploy)
 }
 

@@ -22,11 +22,14 @@ const (
 	toRollBack
 	toPromote
 	toPull
+	toRestart
 )
 
 // String returns the verb that describes the operation in error messages.
 func (p purpose) String() string {
-	return [...]string{toDeploy: "deploy", toRollBack: "roll back", toPromote: "promote", toPull: "pull the images of"}[p]
+	return [...]string{
+		toDeploy: "deploy", toRollBack: "roll back", toPromote: "promote", toPull: "pull the images of", toRestart: "restart",
+	}[p]
 }
 
 // An operation holds the state of one call to a [Deployer]. It owns the planner, preparer and applier, and runs them in order.
@@ -180,6 +183,7 @@ func (op *operation) showJobs(ctx context.Context, c console.Client) error {
 // checkedAs maps each kind of operation that writes jobs to the corresponding command in the checklist of package jobview.
 var checkedAs = map[purpose]jobview.Command{
 	toDeploy:   jobview.ByDeploy,
+	toRestart:  jobview.ByDeploy,
 	toRollBack: jobview.ByProjectRollback,
 	toPromote:  jobview.ByProjectPromote,
 }

@@ -122,3 +122,64 @@ func TestStartWaitsForTheDeployThatRunsPreStart(t *testing.T) {
 		h.wantWeb(api.JobRunning, "app:2")
 	})
 }
+
+const sameContainers, newContainers = false, true
+
+// wantContainers runs a command that must succeed and print the texts, and checks whether it has given shop-web other containers.
+func (h *hookCluster) wantContainers(line string, wantNew bool, texts ...string) {
+	h.T.Helper()
+	last := func() string {
+		starts := h.events("shop-web", fake.Ran, time.Time{})
+		return starts[len(starts)-1].ID
+	}
+
+	before := last()
+	h.want(line, exit.Done, texts...)
+	if gotNew := last() != before; gotNew != wantNew {
+		h.T.Fatalf("orch %s: got a new container = %t, want %t", line, gotNew, wantNew)
+	}
+}
+
+func TestWhichCommandsGiveNewContainers(t *testing.T) {
+	commands := []struct {
+		line    string
+		wantNew bool
+	}{
+		{"compose up -d --force-recreate", newContainers}, {"restart shop-web", newContainers}, {"compose restart", sameContainers},
+		{"restart --in-place shop-web", sameContainers}, {"compose start", sameContainers}, {"compose up -d", sameContainers},
+	}
+
+	for _, state := range []string{"running", "stopped", "exited"} {
+		t.Run(state, func(t *testing.T) {
+			withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
+				h.Script(fake.Behaviour{Ends: state == "exited", RunFor: time.Minute})
+				h.file("services: {web: {image: 'app:1', restart: 'no', volumes: ['data:/data']}}\nvolumes: {data: {}}")
+				h.want("deploy", exit.Done)
+
+				for _, command := range commands {
+					for range 3 {
+						if state == "stopped" {
+							h.want("compose stop", exit.Done)
+						}
+						h.Pass(2 * time.Minute)
+						h.wantContainers(command.line, command.wantNew)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestKillSignalsAllReplicas(t *testing.T) {
+	withHookCluster(t, 3, func(t *testing.T, h *hookCluster) {
+		h.release("web: image: app:1, scale: 3", "db: image: db:1")
+		since := h.Now()
+		h.wantContainers("compose kill -s HUP web", sameContainers)
+
+		for job, want := range map[string]int{"shop-web": 3, "shop-db": 0} {
+			if got := len(h.events(job, fake.Signaled, since)); got != want {
+				t.Errorf("got %d signals for %s, want %d", got, job, want)
+			}
+		}
+	})
+}
