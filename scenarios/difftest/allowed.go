@@ -17,6 +17,7 @@ type allowance struct {
 var allowances = []allowance{
 	{"Moves, drains and `stop` may lose files outside volumes.", lostOutsideVolumes},
 	{"A mounted text file may be copied into the container. That copy is read-only.", refusedInCopy},
+	{"A service whose copied files you have edited gets new containers from `restart`, and loses files outside volumes.", replacedForEdits},
 	{"orch may keep data that Docker drops, such as an anonymous volume after `down` and `up`. `down -v` deletes it.", keptLonger},
 	{"Old data that a move has set aside stays, even after `down -v`.", setAside},
 	{"`cp` may fail on a tmpfs, where Docker silently copies nothing.", refusedTmpfs},
@@ -34,7 +35,13 @@ func (c comparison) mayLoseFiles(task taskID) bool {
 
 func lostOutsideVolumes(c comparison, d difference) bool {
 	viewer, isService := c.docker.running()[d.fact.viewer]
-	return d.kind == missingLine && isService && viewer.placeOf(d.fact.file).kind == inContainer && c.mayLoseFiles(viewer.task)
+	isLost := d.kind == missingLine && viewer.placeOf(d.fact.file).kind == inContainer
+	return isService && (isLost || d.kind == newContainer) && c.mayLoseFiles(viewer.task)
+}
+
+func replacedForEdits(c comparison, d difference) bool {
+	isLost := d.kind == missingLine && c.docker.running()[d.fact.viewer].placeOf(d.fact.file).kind == inContainer
+	return (isLost || d.kind == newContainer) && c.getsEditedFiles(d.fact.viewer)
 }
 
 // refusedInCopy covers a write to a shipped file.
@@ -44,7 +51,11 @@ func refusedInCopy(c comparison, d difference) bool {
 }
 
 // keptLonger covers a line in a container that Docker has replaced, or in an anonymous volume that Docker has abandoned but not deleted.
+// It does not apply to a command whose purpose is to drop them.
 func keptLonger(c comparison, d difference) bool {
+	if c.step.startsAfresh() {
+		return false
+	}
 	return d.kind == extraLine && slices.ContainsFunc(c.places[d.fact.line], func(at place) bool {
 		switch at.kind {
 		case inContainer:

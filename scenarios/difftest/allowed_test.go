@@ -50,6 +50,8 @@ func TestAllowancesAreNarrow(t *testing.T) {
 		"a move loses a file outside volumes":    {events: []event{same(move)}, inDocker: own, wantAllowed: true},
 		"a refused move loses it":                {events: []event{{move, "old", oldVolume, true}}, inDocker: own},
 		"a restart loses it":                     {events: []event{same(restart)}, inDocker: own},
+		"--force-recreate keeps it":              {events: []event{{kind: recreate, container: "new", volume: oldVolume}}, withOrch: own},
+		"-V keeps an anonymous volume":           {events: []event{{kind: renewVolumes, container: "new", volume: newVolume}}, withOrch: cached},
 		"a drain loses an anonymous volume":      {events: []event{same(drain)}, inDocker: cached},
 		"an update loses an anonymous volume":    {events: []event{recreated}, inDocker: cached},
 		"a copy takes no write":                  {events: []event{same(up)}, inDocker: config, wantAllowed: true},

@@ -14,6 +14,8 @@ const (
 	extraLine
 	missingVolume
 	extraVolume
+	newContainer
+	oldContainer
 	onlyOrchFails
 	onlyDockerFails
 )
@@ -21,7 +23,7 @@ const (
 // A difference is something that orch's side lacks or has in addition, compared with Docker's.
 type difference struct {
 	kind   differenceKind
-	fact   fact   // of a line
+	fact   fact   // of a line; for a container, its task and its ID
 	volume string // the name of a volume
 }
 
@@ -35,7 +37,7 @@ type comparison struct {
 // problems returns a sentence for each difference that is not allowed, and updates the history.
 func (c comparison) problems() []string {
 	c.learn(c.step, c.docker)
-	defer c.advance(c.step, c.docker)
+	defer c.advance(c.step, c.docker, c.orch)
 
 	if problem := c.divergence(); problem != "" {
 		return []string{problem}
@@ -44,6 +46,7 @@ func (c comparison) problems() []string {
 	status := c.statusDifferences()
 	problems := c.judge("", status)
 	problems = append(problems, c.judge("", c.volumeDifferences())...)
+	problems = append(problems, c.judge("", c.containerDifferences())...)
 	problems = append(problems, c.judge("", c.lineDifferences(c.docker.seen, c.orch.seen))...)
 	if len(status) == 0 {
 		problems = append(problems, c.judge("in the result of cp, ", c.lineDifferences(c.docker.copied, c.orch.copied))...)
@@ -155,6 +158,10 @@ func (c comparison) describe(d difference) (subject, item string) {
 		return fmt.Sprintf("only with Docker, %s sees in %s", d.fact.viewer, d.fact.file), line
 	case extraLine:
 		return fmt.Sprintf("only with orch, %s sees in %s", d.fact.viewer, d.fact.file), line
+	case newContainer:
+		return "only with orch, there is a new container for", d.fact.viewer.String()
+	case oldContainer:
+		return "only with Docker, there is a new container for", d.fact.viewer.String()
 	case missingVolume:
 		return "only Docker has the volume", d.volume
 	case extraVolume:

@@ -12,8 +12,11 @@
 // both sides from their Docker engines, and asks orch only whether a command has finished.
 //
 // The generator leaves out three things that orch does not offer: a task with volumes that are on different nodes, cp with a stopped
-// service, and an edit of a shipped file without a deploy. It also leaves out volumes_from with several replicas, where Docker Compose
-// picks an arbitrary one.
+// service, and an edit of a shipped file without a deploy or restart. It also leaves out volumes_from with several replicas, where Docker
+// Compose picks an arbitrary one.
+//
+// Seed 0 has fixed steps: restart and start after edits, --force-recreate, --renew-anon-volumes and rm -v. After a restart or one of these
+// flags, the same tasks must have new containers.
 //
 // TestSameAsDockerCompose in package scenarios provides the machines. It needs root, .ci/get-docker and a static busybox:
 //

@@ -26,6 +26,12 @@ const (
 	createVolume stepKind = "volume create"
 	move         stepKind = "move"
 	drain        stepKind = "drain"
+
+	// Only [habitSteps] has these.
+	recreate       stepKind = "up --force-recreate"
+	renewVolumes   stepKind = "up --renew-anon-volumes"
+	removeVolumes  stepKind = "rm -v"
+	upAfterRemoval stepKind = "up after rm -v"
 )
 
 // A step is one command, with the edits that the user makes before it.
@@ -53,7 +59,7 @@ func (s step) oneOffName() string {
 func (s step) localName() string { return fmt.Sprintf("cp-%d", s.number) }
 
 // DefaultSeeds are the seeds that make test-random plays. Together they have every kind of step and of mount.
-var DefaultSeeds = []uint64{6, 7, 21}
+var DefaultSeeds = []uint64{habitsSeed, 6, 7, 21}
 
 // stepsPerSeed does not count the creation of volumes, the drain and the final down.
 const stepsPerSeed = 12
@@ -71,6 +77,10 @@ type generator struct {
 
 // generate returns the steps of a seed.
 func generate(seed uint64) []step {
+	if seed == habitsSeed {
+		return habitSteps()
+	}
+
 	d := dice{rand.New(rand.NewPCG(seed, 0))}
 	g := &generator{dice: d, project: generateProject(d, seed), running: map[string]bool{}}
 	for _, key := range g.project.sources(external) {

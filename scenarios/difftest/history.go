@@ -46,20 +46,21 @@ func (i instance) placeOf(file string) place {
 	return place{}
 }
 
-// A history is what the earlier steps of a seed have shown. Except for settled, it only describes Docker's side.
+// A history is what the earlier steps of a seed have shown. Except for containers and settled, it only describes Docker's side.
 type history struct {
-	previous  observation
-	places    map[string][]place  // by line; cp can put one line into several containers
-	shipped   map[string]bool     // the writable files that have had text while no service mounted them
-	declared  map[string]bool     // the volumes that a Compose file or a command has named
-	anonymous map[string]bool     // the anonymous volumes that the project's containers have had
-	settled   map[difference]bool // lines that orch has lost, and reported differences: later steps would only repeat them
+	previous   observation
+	places     map[string][]place  // by line; cp can put one line into several containers
+	shipped    map[string]bool     // the writable files that have had text while no service mounted them
+	declared   map[string]bool     // the volumes that a Compose file or a command has named
+	anonymous  map[string]bool     // the anonymous volumes that the project's containers have had
+	containers map[string]bool     // the IDs of all containers so far
+	settled    map[difference]bool // lines that orch has lost, and reported differences: later steps would only repeat them
 }
 
 func newHistory(p project) *history {
 	h := &history{
 		places: map[string][]place{}, shipped: map[string]bool{}, anonymous: map[string]bool{}, settled: map[difference]bool{},
-		declared: map[string]bool{},
+		declared: map[string]bool{}, containers: map[string]bool{},
 	}
 	for _, file := range p.sources(configFile) {
 		h.shipped[file] = true
@@ -106,8 +107,11 @@ func (h *history) learn(st step, docker observation) {
 }
 
 // advance ends a step.
-func (h *history) advance(st step, docker observation) {
+func (h *history) advance(st step, docker, orch observation) {
 	h.previous = docker
+	for _, i := range slices.Concat(docker.instances, orch.instances) {
+		h.containers[i.ID] = true
+	}
 
 	for _, file := range st.project.sources(stateFile) {
 		source := path.Join(st.project.dir(), file)

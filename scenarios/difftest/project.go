@@ -35,6 +35,8 @@ const (
 	readOnlyBind // a file or directory that no container writes
 	configFile   // a writable file that has text from the start
 	stateFile    // a writable file that starts empty
+	secret       // a file under the key secrets
+	config       // a file under the key configs
 )
 
 type mount struct {
@@ -210,6 +212,14 @@ func (p project) yaml() string {
 		volumes = append(volumes, fmt.Sprintf("%s: {external: true, name: %s}", key, p.volumeName(key)))
 	}
 	fmt.Fprintf(&b, "volumes: {%s}\n", strings.Join(volumes, ", "))
+
+	// A project has at most one secret and one config.
+	for _, file := range p.sources(secret) {
+		fmt.Fprintf(&b, "secrets: {a-secret: {file: %s}}\n", file)
+	}
+	for _, file := range p.sources(config) {
+		fmt.Fprintf(&b, "configs: {a-config: {file: %s}}\n", file)
+	}
 	return b.String()
 }
 
@@ -219,9 +229,14 @@ func (p project) keys(s service) []string {
 
 	var volumes []string
 	for _, m := range s.mounts {
-		if m.kind == tmpfs {
+		switch m.kind {
+		case tmpfs:
 			keys = append(keys, "tmpfs: "+m.target)
-		} else {
+		case secret:
+			keys = append(keys, fmt.Sprintf("secrets: [{source: a-secret, target: %s}]", m.target))
+		case config:
+			keys = append(keys, fmt.Sprintf("configs: [{source: a-config, target: %s}]", m.target))
+		default:
 			volumes = append(volumes, fmt.Sprintf("%q", m))
 		}
 	}
@@ -256,6 +271,9 @@ func (p project) initialFiles() map[string]string {
 	for _, s := range p.services {
 		files[configOf(s.name)] = "initial\n"
 		files[stateOf(s.name)] = ""
+	}
+	for _, file := range p.sources(secret, config) {
+		files[file] = "initial\n"
 	}
 	return files
 }
