@@ -335,6 +335,8 @@ func TestOwnCertificate(t *testing.T) {
 	for want, own := range map[string]domains.UserCertificate{
 		"ready ":                     {NotBefore: c.now, NotAfter: c.now.Add(lifetime)},
 		"expiring the certificate":   {NotBefore: c.now.Add(-lifetime), NotAfter: c.now.Add(13 * day)},
+		"expiring ":                  {NotBefore: c.now.Add(-51 * day), NotAfter: c.now.Add(13 * day)},
+		"ready":                      {NotBefore: c.now.Add(-4 * day), NotAfter: c.now.Add(2 * day)},
 		"expired at":                 {NotBefore: c.now.Add(-lifetime), NotAfter: c.now},
 		"cannot be used: it is junk": {Fault: "it is junk"},
 	} {

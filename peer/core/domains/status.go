@@ -9,8 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// userCertificateWarning is how long before expiry a user-provided certificate triggers a warning. The period is capped at a sixth of the
-// certificate's lifetime.
+// userCertificateWarning is how long before expiry a user-provided certificate triggers a warning, unless it is short-lived.
 const userCertificateWarning = 14 * 24 * time.Hour
 
 // UserCertificate describes a user-provided certificate that a node has read from a secret.
@@ -92,7 +91,11 @@ func (n CertState) describeUserCertificate(status *api.DomainStatus, cert UserCe
 	status.ExpiresAt = record.TimeOrNil(cert.NotAfter)
 
 	lifetime := cert.NotAfter.Sub(cert.NotBefore)
-	warningPeriod := min(userCertificateWarning, lifetime/6)
+	warningPeriod := userCertificateWarning
+	if warningPeriod > lifetime/3 { // tools renew in the last third, and need time to do so before a warning
+		warningPeriod = lifetime / 6
+	}
+
 	remaining := cert.NotAfter.Sub(n.World.Now)
 	switch {
 	case cert.Fault != "":

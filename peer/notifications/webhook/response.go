@@ -35,6 +35,7 @@ func checkResponse(res *http.Response, format api.ReceiverFormat) error {
 	answered := strings.TrimSpace(fmt.Sprintf("the server responded %d %s", status, http.StatusText(status)))
 	body, _ := io.ReadAll(io.LimitReader(res.Body, maxResponse)) // without the body, the status counts
 	pause := pauseOf(res.Header, body)
+	isChat := format == api.ReceiverDiscord || format == api.ReceiverSlack // they answer 404 for a deleted webhook or channel
 	switch {
 	case status/100 == 2:
 		return checkPing(string(body))
@@ -44,7 +45,7 @@ func checkResponse(res *http.Response, format api.ReceiverFormat) error {
 		return &FinalError{text: answered, Pause: pause}
 	case status == http.StatusBadRequest, status == http.StatusRequestEntityTooLarge, status == http.StatusUnprocessableEntity:
 		return &FinalError{text: answered, Rejected: true}
-	case status == http.StatusGone, status == http.StatusNotFound && format == api.ReceiverDiscord:
+	case status == http.StatusGone, status == http.StatusNotFound && isChat:
 		return &FinalError{text: answered + ": remove the receiver, and add a webhook that exists", Pause: gonePause}
 	case status == http.StatusNotFound && format == api.ReceiverHeartbeat: // calls of other nodes would exceed the rate of Healthchecks
 		return &FinalError{text: answered}

@@ -29,6 +29,7 @@ func TestResponses(t *testing.T) {
 		{api.ReceiverNtfy, 429, "", "", "pause 0s"},
 		{api.ReceiverSlack, 429, "30", "", "pause 30s"},
 		{api.ReceiverSlack, 410, "", "", "pause 1h0m0s"},
+		{api.ReceiverSlack, 404, "", "channel_not_found", "pause 1h0m0s"},
 		{api.ReceiverDiscord, 429, "", `{"retry_after":64.5}`, "pause 1m4.5s"},
 		{api.ReceiverDiscord, 404, "", "", "pause 1h0m0s"},
 		{api.ReceiverDiscord, 400, "", "", "rejected"},

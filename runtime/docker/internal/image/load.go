@@ -111,7 +111,10 @@ func checkComplete(ctx context.Context, conn *engine.Conn, id string) error {
 // containerd store reports a failure to unpack as ordinary output, after the ID.
 func readLoad(body io.Reader) (id string, err error) {
 	for in := json.NewDecoder(body); ; {
-		var m struct{ Stream, Error string }
+		var m struct {
+			Stream string
+			failure
+		}
 		err := in.Decode(&m)
 		switch {
 		case errors.Is(err, io.EOF) && id == "":
@@ -120,8 +123,8 @@ func readLoad(body io.Reader) (id string, err error) {
 			return id, nil
 		case err != nil:
 			return id, fmt.Errorf("the docker engine stopped loading the image: %w", err)
-		case m.Error != "":
-			return id, errors.New(m.Error)
+		case m.text() != "":
+			return id, errors.New(m.text())
 		case strings.HasPrefix(m.Stream, "Error unpacking image "):
 			_, cause, _ := strings.Cut(strings.TrimSpace(m.Stream), ": ")
 			return id, fmt.Errorf("cannot unpack the image: %s", cause)

@@ -1,6 +1,7 @@
 package image
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -77,8 +78,19 @@ type pullMessage struct {
 		Current int64 `json:"current"`
 		Total   int64 `json:"total"`
 	} `json:"progressDetail"`
-	Error string `json:"error"`
+	failure
 }
+
+// A failure is the error in a line of the engine's answer. Docker has deprecated the field error, and other engines may send only that.
+type failure struct {
+	Error  string `json:"error"`
+	Detail struct {
+		Message string `json:"message"`
+	} `json:"errorDetail"`
+}
+
+// text returns the engine's message, or "" if nothing has failed.
+func (f failure) text() string { return cmp.Or(f.Error, f.Detail.Message) }
 
 // readPull reads the engine's answer to a pull to its end. Meanwhile it calls tell with the progress, at most twice a second.
 func readPull(body io.Reader, tell func(string)) error {
@@ -93,8 +105,8 @@ func readPull(body io.Reader, tell func(string)) error {
 		if err != nil {
 			return fmt.Errorf("the pull was interrupted: %w", err)
 		}
-		if m.Error != "" {
-			return errors.New(m.Error)
+		if m.text() != "" {
+			return errors.New(m.text())
 		}
 		if layers.isStalled(m) {
 			continue
