@@ -55,6 +55,12 @@ type ContainerOptions struct {
 	// ContainerLabels are set on the container, for tools that query the node's container engine, such as a proxy. For labels that orch and
 	// its users read, see Job.Labels.
 	ContainerLabels map[string]string `json:"container_labels,omitempty"`
+	// UnsetEnv lists variables of the image that the task does not get. It does not affect those in Job.Env.
+	UnsetEnv []string `json:"unset_env,omitempty"`
+	// NoCopy lists mount targets whose volume, if it is empty, is not populated with the image's files at that path.
+	NoCopy []string `json:"no_copy,omitempty"`
+	// Propagation is the mount propagation of bind mounts, by target: "slave", "rslave", "shared" or "rshared".
+	Propagation map[string]string `json:"propagation,omitempty"`
 }
 
 // Logging configures how the container engine stores a task's output.
@@ -258,6 +264,28 @@ func (j Job) validateGroups(bad *fieldErrors) {
 		if !groupName.MatchString(group) {
 			bad.add(fmt.Sprintf("group_add/%d", i), "%.80q is not a valid group name or ID", group)
 		}
+	}
+}
+
+func (j Job) validateUnsetEnv(bad *fieldErrors) {
+	for i, name := range j.UnsetEnv {
+		if msg := checkVariable(j.Driver, name, ""); msg != "" {
+			bad.add(fmt.Sprintf("unset_env/%d", i), "%s", msg)
+		}
+	}
+}
+
+func (j Job) validateNoCopy(bad *fieldErrors) {
+	for i, target := range j.NoCopy {
+		checkPath(bad, fmt.Sprintf("no_copy/%d", i), target)
+	}
+}
+
+func (j Job) validatePropagation(bad *fieldErrors) {
+	for _, target := range slices.Sorted(maps.Keys(j.Propagation)) {
+		at := "propagation/" + PointerToken(target)
+		checkPath(bad, at, target)
+		checkChoice(bad, at, j.Propagation[target], "slave", "rslave", "shared", "rshared")
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/mount"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -48,10 +49,37 @@ func (p *plan) apply(o api.ContainerOptions) {
 			p.config.Labels[key] = value
 		}
 	}
+	p.unsetVariables(o.UnsetEnv)
+	p.applyToMounts(o)
+
 	log := container.LogConfig{Type: o.Logging.Driver, Config: maps.Clone(o.Logging.Options)}
 	if limits := missingLimits(log); limits.Type != "" {
 		maps.Copy(limits.Config, log.Config)
 		log = limits
 	}
 	p.host.LogConfig = log
+}
+
+// unsetVariables removes the image's variables of these names, unless the plan sets them. To the engine, a bare name means that.
+func (p *plan) unsetVariables(names []string) {
+	for _, name := range names {
+		isSet := slices.ContainsFunc(p.config.Env, func(entry string) bool { return strings.HasPrefix(entry, name+"=") })
+		if !isSet {
+			p.config.Env = append(p.config.Env, name)
+		}
+	}
+}
+
+// applyToMounts adds the options that o has for the planned mounts. Anonymous volumes are planned later, and read p.noCopy.
+func (p *plan) applyToMounts(o api.ContainerOptions) {
+	p.noCopy = o.NoCopy
+	for i := range p.host.Mounts {
+		m := &p.host.Mounts[i]
+		switch {
+		case m.Type == mount.TypeVolume && slices.Contains(o.NoCopy, m.Target):
+			m.VolumeOptions = &mount.VolumeOptions{NoCopy: true}
+		case m.Type == mount.TypeBind && o.Propagation[m.Target] != "":
+			m.BindOptions = &mount.BindOptions{Propagation: mount.Propagation(o.Propagation[m.Target])}
+		}
+	}
 }

@@ -29,6 +29,7 @@ type plan struct {
 	config *container.Config
 	host   *container.HostConfig
 	waiter []string // the entry point that makes an attended task wait for its client; nil for other tasks
+	noCopy []string // the targets of the volumes that are not populated from the image
 
 	keep        bool // runtime.Spec.Keep; the next five fields are copied from the Spec too
 	writes      bool

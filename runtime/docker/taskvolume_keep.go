@@ -94,7 +94,8 @@ func (p *plan) mountAnonymous(before map[string]string) (own, shared []string) {
 	for _, m := range p.anonymous {
 		switch {
 		case m.Temporary:
-			p.host.Mounts = append(p.host.Mounts, mount.Mount{Type: mount.TypeVolume, Target: m.Path})
+			options := &mount.VolumeOptions{NoCopy: slices.Contains(p.noCopy, m.Path)}
+			p.host.Mounts = append(p.host.Mounts, mount.Mount{Type: mount.TypeVolume, Target: m.Path, VolumeOptions: options})
 			continue
 		case m.Shared:
 			shared = append(shared, m.Path)
@@ -130,7 +131,7 @@ func (p *plan) mountDeclared(declared, anonymous []string, before map[string]str
 func (p *plan) mountTaskVolume(name, target string, readOnly bool) {
 	p.host.Mounts = append(p.host.Mounts, mount.Mount{
 		Type: mount.TypeVolume, Source: cmp.Or(name, volumeName(p.labels, p.since, target)), Target: target, ReadOnly: readOnly,
-		VolumeOptions: &mount.VolumeOptions{Labels: taskVolumeLabels(p.labels, p.since, target)},
+		VolumeOptions: &mount.VolumeOptions{Labels: taskVolumeLabels(p.labels, p.since, target), NoCopy: slices.Contains(p.noCopy, target)},
 	})
 }
 

@@ -492,7 +492,7 @@ var fieldsLeftOut = map[string]string{
 		"Warnings, Digest",
 	"only a real engine acts on it": "HostNamespaces, Devices, CapAdd, User, WorkingDir, Entrypoint, Hostname, " +
 		"ExtraHosts, Init, ReadOnly, Tmpfs, Ulimits, CapDrop, StopSignal, ShmSize, Sysctls, GroupAdd, StdinOpen, TTY, Logging, " +
-		"PidsLimit, NewPrivileges, GPUs, ContainerLabels, Healthcheck",
+		"PidsLimit, NewPrivileges, GPUs, ContainerLabels, Healthcheck, UnsetEnv, NoCopy, Propagation",
 	"needs a real network":      "Aliases",
 	"processes have no volumes": "Driver, Needs",
 }

@@ -48,7 +48,7 @@ var harmless = map[string]string{
 		rolled_back durability plan warnings secrets.version`,
 	"it acts inside the container": `pull command env user working_dir entrypoint extra_hosts init read_only tmpfs ulimits.soft
 		ulimits.hard cap_drop stop_signal shm_size sysctls group_add stdin_open tty pids_limit
-		new_privileges attended logging.driver logging.options
+		new_privileges attended unset_env no_copy logging.driver logging.options
 		post_start.command post_start.env post_start.user post_start.working_dir
 		pre_stop.command pre_stop.env pre_stop.user pre_stop.working_dir
 		healthcheck.test healthcheck.http healthcheck.tcp healthcheck.interval healthcheck.timeout
@@ -60,7 +60,7 @@ var harmless = map[string]string{
 		copy_every max_pause volumes.data volumes.external max_attempts max_restarts autoscale`,
 	"uploaded directories are checked, see TestClusterTokenAndUploadedFiles; other images are shared": `image digest`,
 	"it affects only jobs of the same project, see TestApartGroupOfAProtectedJob":                     `apart`,
-	"it is a detail of something that is checked": `devices.target devices.permissions ports.target
+	"it is a detail of something that is checked": `propagation devices.target devices.permissions ports.target
 		ports.protocol ports.host_ip ports.proxy_protocol needs domains.path domains.port domains.http domains.h2c domains.redirect
 		domains.redirect_path domains.tls domains.strip domains.sticky domains.headers domains.allow
 		domains.auth_headers domains.auth_signin`,
