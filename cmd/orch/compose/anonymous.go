@@ -72,6 +72,14 @@ func (p *Project) SharedNames(service string) (all []api.Volume) {
 	return all
 }
 
+// AnonymousNames returns the anonymous volumes of the named service under both names that they can have.
+func (p *Project) AnonymousNames(service string) (all []api.Volume) {
+	for _, shared := range p.SharedNames(service) {
+		all = append(all, shared, api.AnonymousVolume(JobName(p.Name, service), shared.Target))
+	}
+	return all
+}
+
 // takesSharedName reports whether the anonymous volume of s that can have the names of own and shared gets that of shared.
 func (p *Project) takesSharedName(s types.ServiceConfig, own, shared api.Volume, has Stored) bool {
 	stored := has.Jobs[JobName(p.Name, s.Name)]

@@ -20,6 +20,20 @@ func (p part) hostname() {
 	p.job.Hostname = p.Hostname
 }
 
+// containerLabels sets the labels of the containers, and warns of those with which a Swarm tool would start the service.
+func (p part) containerLabels() {
+	p.job.ContainerLabels = p.Labels
+
+	const label = "swarm.cronjob.schedule"
+	at, schedule := p.at("labels", label), p.Labels[label]
+	if p.Deploy != nil && p.Deploy.Labels[label] != "" {
+		at, schedule = p.at("deploy", "labels", label), p.Deploy.Labels[label]
+	}
+	if schedule != "" && p.job.Schedule == "" {
+		p.warn(at, "swarm-cronjob cannot start this service; use x-orch-schedule with five cron fields, and remove replicas: 0")
+	}
+}
+
 // extraHosts sets the names that the containers can look up besides those of the DNS, sorted by name.
 func (p part) extraHosts() {
 	for _, host := range sorted(p.ExtraHosts) {
@@ -40,13 +54,13 @@ func (p part) ulimits() {
 	}
 }
 
-// logging sets the log driver of the containers and its options, or warns that orch ignores that driver.
+// logging sets the log driver of the containers and its options, or refuses that driver.
 func (p part) logging() {
 	if l := p.Logging; l != nil {
 		var ok bool
 		p.job.Logging, ok = Logging(l.Driver, l.Options)
 		if !ok {
-			p.warn(p.at("logging", "driver"), IgnoredLogDriver)
+			p.refuse(p.at("logging", "driver"), RefusedLogDriver)
 		}
 	}
 }

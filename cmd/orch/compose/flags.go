@@ -12,9 +12,9 @@ import (
 
 // This file has what the keys of a service have in common with the flags of orch run, so that both do and say the same.
 
-// What orch says of values that it ignores.
+// What orch says of values that it refuses or ignores.
 const (
-	IgnoredLogDriver   = "ignored: only json-file, local and none are supported; configure other drivers in each node's Docker engine"
+	RefusedLogDriver   = "not supported: expected json-file, local or none; configure other drivers in each node's Docker engine"
 	ignoredSecurityOpt = "ignored: the task keeps the default security settings, which may block some operations"
 )
 
@@ -31,7 +31,7 @@ func Unsupported(path string) (text string, refuse bool) {
 	return "", false
 }
 
-// Logging returns the logging of a job for a log driver of Docker and its options. Ok is false for a driver that orch ignores.
+// Logging returns the logging of a job for a log driver of Docker and its options. Ok is false for a driver that orch refuses.
 func Logging(driver string, options map[string]string) (l api.Logging, ok bool) {
 	switch {
 	case driver == "" && len(options) > 0:
@@ -42,6 +42,20 @@ func Logging(driver string, options map[string]string) (l api.Logging, ok bool) 
 		return api.Logging{Driver: driver, Options: options}, true
 	}
 	return api.Logging{}, false
+}
+
+// SetPropagation sets the propagation of the job's bind mount at target, and reports whether that differs from Docker's default.
+func SetPropagation(job *api.Job, target, mode string) bool {
+	if slices.Contains([]string{"", "private", "rprivate"}, mode) {
+		delete(job.Propagation, target)
+		return false
+	}
+
+	if job.Propagation == nil {
+		job.Propagation = map[string]string{}
+	}
+	job.Propagation[target] = mode
+	return true
 }
 
 // architectures maps other names that Docker accepts for an architecture to the name that nodes report.

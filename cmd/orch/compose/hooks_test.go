@@ -98,7 +98,7 @@ func TestFaultsOfHooksAndJobs(t *testing.T) {
 		web + "pre_start:\n    - command: x\n    - {volumes: ['none:/a']}":      ":6: services.web.pre_start.1.volumes: refers to undefined volume",
 		web + "pre_start: [{command: x}]\n  web-pre-start: {image: app}":        "requires the name web-pre-start",
 		web + "pre_start: [{per_replica: true}]\n    deploy: {mode: global}":    "a global service",
-		job + "triggers: {schedule: [{cron: '0 3 * * *', concurrency: queue}]}": ":4: jobs.sync.triggers.schedule.0.concurrency: ignored",
+		job + "triggers: {schedule: [{cron: '0 3 * * *', concurrency: queue}]}": ":4: jobs.sync.triggers.schedule.0.concurrency: not supported",
 		job + daily + "use_api_socket: true":                                    ":5: jobs.sync.use_api_socket: not supported",
 		job + daily + "secrets: [none]":                                         ":5: jobs.sync.secrets",
 		job + daily + "depends_on: [sync]":                                      "cycle",

@@ -2,51 +2,41 @@ package compose
 
 import (
 	"slices"
-	"strings"
-
-	"github.com/compose-spec/compose-go/v2/types"
+	"strconv"
 )
 
-// restartDependencies returns the paths of each "restart: true" below depends_on. It leaves out those that compose-go has added for
-// a link or a shared namespace, and that for the owner of a service's network, with which the service does restart.
-func (p *Project) restartDependencies() (paths [][]string) {
-	for _, name := range p.ServiceNames() {
-		s := p.Services[name]
-		for _, other := range sorted(s.DependsOn) {
-			if !s.DependsOn[other].Restart || s.NetworkMode == types.ServicePrefix+other {
-				continue
-			}
-			isLinked := slices.ContainsFunc(s.Links, func(link string) bool { return strings.HasPrefix(link+":", other+":") })
-			isImplied := isLinked || slices.Contains([]string{s.Ipc, s.Pid, s.Uts}, types.ServicePrefix+other)
-			if path := []string{"services", name, "depends_on", other, "restart"}; !isImplied || p.has(path) {
-				paths = append(paths, path)
+// blockingOptions are the options of a bridge network that keep traffic from passing if they are false.
+var blockingOptions = []string{"com.docker.network.bridge.enable_icc", "com.docker.network.bridge.enable_ip_masquerade"}
+
+// refuseNetworkOptions refuses the settings that would hide the service on one of its networks, or block the traffic there.
+func (p part) refuseNetworkOptions() {
+	for _, name := range sorted(p.Networks) {
+		if !p.Networks[name].ServiceNameAliasEnabled() {
+			p.refuse(p.at("networks", name, "use_service_name_alias"), "not supported: a service is always reachable by its name")
+		}
+		if !p.isFirstUserOf(name) {
+			continue
+		}
+
+		network := p.Project.Networks[name]
+		if enabled := network.EnableIPv4; enabled != nil && !*enabled {
+			p.refuse([]string{"networks", name, "enable_ipv4"}, "not supported: tasks always have IPv4")
+		}
+		for _, option := range blockingOptions {
+			if allows, err := strconv.ParseBool(network.DriverOpts[option]); err == nil && !allows {
+				p.refuse([]string{"networks", name, "driver_opts", option},
+					"not supported: to block traffic, use separate or internal networks, and run: orch network isolate")
 			}
 		}
 	}
-	return paths
 }
 
-// hiddenNames returns the paths of each "use_service_name_alias: false".
-func (p *Project) hiddenNames() (paths [][]string) {
-	for _, name := range p.ServiceNames() {
-		networks := p.Services[name].Networks
-		for _, network := range sorted(networks) {
-			if !networks[network].ServiceNameAliasEnabled() {
-				paths = append(paths, []string{"services", name, "networks", network, "use_service_name_alias"})
-			}
-		}
-	}
-	return paths
-}
-
-// networksWithoutIPv4 returns the paths of each "enable_ipv4: false".
-func (p *Project) networksWithoutIPv4() (paths [][]string) {
-	for _, name := range p.NetworkNames() {
-		if enabled := p.Networks[name].EnableIPv4; enabled != nil && !*enabled {
-			paths = append(paths, []string{"networks", name, "enable_ipv4"})
-		}
-	}
-	return paths
+// isFirstUserOf reports whether no service with an earlier name is on the network. A network is refused once, not for each service.
+func (p part) isFirstUserOf(network string) bool {
+	return !slices.ContainsFunc(p.ServiceNames(), func(other string) bool {
+		_, uses := p.Services[other].Networks[network]
+		return uses && other < p.Name
+	})
 }
 
 // uncloudPorts returns the paths of each x-ports, except in services that already have x-orch-domains.

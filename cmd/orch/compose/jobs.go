@@ -82,7 +82,7 @@ func (p *Project) dropManualJobs(s Source) error {
 	return nil
 }
 
-// finishJob completes the job for a top-level job with these triggers, and warns of what its schedules do not do.
+// finishJob completes the job for a top-level job with these triggers, and refuses what its schedules do not do.
 func (p part) finishJob(t *types.TriggerConfig) {
 	p.made.IsJob = true
 	if t.Manual != nil && !*t.Manual {
@@ -94,10 +94,10 @@ func (p part) finishJob(t *types.TriggerConfig) {
 			p.refuse(at("cron"), "the schedule is empty: expected a cron expression such as 0 3 * * *")
 		}
 		if s.Concurrency == "queue" {
-			p.warn(at("concurrency"), "ignored: a run is skipped if the previous run is still active")
+			p.refuse(at("concurrency"), "not supported: a run is skipped if the previous run is still active")
 		}
 		if s.MissedFires == "skip" {
-			p.warn(at("missed_fires"), "ignored: if runs were missed because no node was up, the latest one is run late")
+			p.refuse(at("missed_fires"), "not supported: if runs were missed because no node was up, the latest one is run late")
 		}
 	}
 }

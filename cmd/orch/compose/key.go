@@ -20,6 +20,7 @@ type key struct {
 	path    string // without the names that users give, such as that of a service: "services.ports.mode"
 	verdict verdict
 	note    string     // for users: what orch does with the key, or what to do instead
+	reason  string     // see [key.because]
 	set     func(part) // see [key.sets]
 	fields  []string   // see [key.becomes]
 	selinux bool       // see [key.ifSELinux]
@@ -34,6 +35,26 @@ func needless(path, note string) key { return key{path: path, verdict: isNeedles
 func ignored(path, note string) key { return key{path: path, verdict: isIgnored, note: note} }
 
 func refused(path, note string) key { return key{path: path, verdict: isRefused, note: note} }
+
+// The usual reasons for which a key may be ignored.
+const (
+	onlyTunes     = "it only tunes"
+	onlyDescribes = "it is only metadata"
+	notInCompose  = "Docker Compose ignores it too"
+)
+
+// tuning is an ignored key that changes how fast or with which resources a service works, but not what it does.
+func tuning(path, note string) key { return ignored(path, note).because(onlyTunes) }
+
+// metadata is an ignored key that only describes something to other tools.
+func metadata(path, note string) key { return ignored(path, note).because(onlyDescribes) }
+
+// because gives the reason why a key, or some of its values, may be ignored. A key that changes the result under Docker Compose has to
+// work or be refused, unless widely used files have it and run without it.
+func (k key) because(reason string) key {
+	k.reason = reason
+	return k
+}
 
 // sets gives a key of a service its setter, which copies the value from the service to its job. Setters run in the order of the
 // table, and also for a service that lacks the key. Keys that depend on each other, such as those of ports or of mounts, have no

@@ -30,9 +30,13 @@ func (p part) mounts() {
 		switch c.Type {
 		case types.VolumeTypeVolume:
 			p.completeNamedVolume(&v)
+			if c.Volume != nil && c.Volume.NoCopy {
+				p.job.NoCopy = append(p.job.NoCopy, v.Target)
+			}
 		case types.VolumeTypeBind:
 			c.Source = path.Clean(c.Source)
-			if p.mountDistributed(at, bindMount{c.Source, v.Target}, c.ReadOnly) {
+			propagates := p.bindOptions(at, v.Target, c.Bind)
+			if !propagates && p.mountDistributed(at, bindMount{c.Source, v.Target}, c.ReadOnly) {
 				continue
 			}
 			if isTimeZoneFile(c.Source) {
@@ -43,6 +47,8 @@ func (p part) mounts() {
 			if !p.mountMigratable(&v, c.Source) {
 				c.Source = v.Source
 				p.bind(at, c)
+			} else if propagates {
+				p.refuse(at, "not supported: a directory that can move with %s cannot propagate mounts", copiesKey)
 			}
 		case typeReplica:
 			p.mountReplica(at, c)
@@ -61,6 +67,18 @@ func (p part) mounts() {
 	p.refuseMountPoints()
 	p.job.Scratch = append(p.job.Scratch, slices.DeleteFunc(p.extension(scratchKey), p.hasOnlyCopies)...)
 	p.warnOfOwnFiles()
+}
+
+// bindOptions applies the options of the bind mount at target. It reports whether the mount propagates other mounts, which a copy of its
+// source could not do.
+func (p part) bindOptions(at []string, target string, bind *types.ServiceVolumeBind) (propagates bool) {
+	if bind == nil {
+		return false
+	}
+	if bind.Recursive != "" && bind.Recursive != "enabled" {
+		p.refuse(slices.Concat(at, []string{"bind", "recursive"}), "not supported: bind mounts are always recursive")
+	}
+	return SetPropagation(p.job, target, bind.Propagation)
 }
 
 const scratchKey = "x-orch-scratch"

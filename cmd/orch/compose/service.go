@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/compose-spec/compose-go/v2/types"
 
@@ -121,11 +122,36 @@ func (p part) typeAndSchedule() {
 		}
 	}
 	if at := p.extension("x-orch-schedule"); len(at) > 0 {
-		p.job.Schedule, p.job.TimeZone = strings.Join(at, ","), strings.Join(p.extension("x-orch-time-zone"), ",")
+		p.job.Schedule = strings.Join(at, ",")
+		p.job.TimeZone = cmp.Or(strings.Join(p.extension("x-orch-time-zone"), ","), p.ownTimeZone())
 		if p.job.Type == api.ServiceJob {
 			p.job.Type = api.BatchJob
 		}
 	}
+}
+
+// ownTimeZone returns the time zone that the service's variable TZ names, by which a cron inside its container would run. It returns ""
+// for UTC, and for a value that is no name of a zone.
+func (p part) ownTimeZone() string {
+	value := p.Environment["TZ"]
+	if value == nil {
+		return ""
+	}
+
+	name := strings.TrimPrefix(*value, ":")
+	if _, err := time.LoadLocation(name); err != nil || slices.Contains([]string{"Local", "UTC", "Etc/UTC"}, name) {
+		return ""
+	}
+	return name
+}
+
+// RestartsWith returns the dependencies after whose replacement a deploy restarts the named service. That leaves out the owner of its
+// network, since the nodes restart a sidecar themselves.
+func (p *Project) RestartsWith(service string) []string {
+	s := p.Services[service]
+	return slices.DeleteFunc(sorted(s.DependsOn), func(other string) bool {
+		return !s.DependsOn[other].Restart || s.NetworkMode == types.ServicePrefix+other
+	})
 }
 
 // restartPolicy sets whether and how often the job's tasks are restarted. The job has its type and schedule by then.
@@ -196,6 +222,7 @@ func (p part) environment() {
 	for _, name := range sorted(p.Environment) {
 		value := p.Environment[name]
 		if value == nil { // it is not set here either
+			p.job.UnsetEnv = append(p.job.UnsetEnv, name)
 			continue
 		}
 		if swarmTemplate.MatchString(*value) {

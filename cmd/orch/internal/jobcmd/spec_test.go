@@ -175,16 +175,16 @@ func TestRunMakesTheJobThatTheFlagsAskFor(t *testing.T) {
 // A flag of docker run that orch has no use for is ignored or refused as its key in a Compose file is.
 func TestRunSaysWhatItIgnores(t *testing.T) {
 	for flags, want := range map[string]string{
-		"--dns 10.0.0.1 --dns 10.0.0.2":       "warning: --dns: ignored: tasks use the DNS servers of their node\n",
-		"--oom-kill-disable":                  "warning: --oom-kill-disable: ignored: a task that uses more",
-		"--log-driver gelf --log-opt a=b":     "warning: --log-driver gelf: ignored: only json-file, local and none are supported",
-		"--security-opt seccomp=unconfined":   "warning: --security-opt seccomp=unconfined: ignored: the task keeps the default security settings",
-		"-v /a:/a:Z":                          "warning: -v with Z: ignored: orch does not change SELinux labels",
-		"--mount src=ab,dst=/a,volume-nocopy": "warning: --mount with volume-nocopy: ignored: a new volume is always populated",
+		"--dns 10.0.0.1 --dns 10.0.0.2":     "warning: --dns: ignored: tasks use the DNS servers of their node\n",
+		"--oom-kill-disable":                "warning: --oom-kill-disable: ignored: a task that uses more",
+		"--security-opt seccomp=unconfined": "warning: --security-opt seccomp=unconfined: ignored: the task keeps the default security settings",
+		"-v /a:/a:Z":                        "warning: -v with Z: ignored: orch does not change SELinux labels",
 	} {
 		clitest.Orch(clitest.NewCluster(nil), strings.Fields("run -d "+flags+" nginx")...).Want(t, 0, want)
 	}
 	for flags, want := range map[string]string{
+		"--log-driver gelf --log-opt a=b":       "--log-driver gelf: not supported: expected json-file, local or none",
+		"--mac-address 02:00:00:00:00:01":       "--mac-address: not supported",
 		"--cgroupns host":                       "--cgroupns: not supported: this is configured in each node's Docker engine",
 		"--mount src=a,dst=/a,volume-subpath=b": "volume-subpath: not supported: mount the whole volume",
 		"--mount dst=/a":                        "source=NAME is missing",

@@ -61,11 +61,11 @@ func (f *Flags) setLogging(job *api.Job) error {
 			return err
 		}
 	}
-	if logging, ok := compose.Logging(l.Driver, l.Options); ok {
-		job.Logging = logging
-	} else {
-		f.warn("--log-driver "+l.Driver, compose.IgnoredLogDriver)
+	logging, ok := compose.Logging(l.Driver, l.Options)
+	if !ok {
+		return exit.Usagef("--log-driver %s: %s", l.Driver, compose.RefusedLogDriver)
 	}
+	job.Logging = logging
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/csv"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -13,14 +14,15 @@ import (
 	"github.com/docker/go-units"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 // setMounts sets the mounts. Those of -v and --mount together replace the volumes of the job, and those of --tmpfs and
 // --mount type=tmpfs its tmpfs.
 func (f *Flags) setMounts(job *api.Job) error {
-	var volumes []api.Volume
-	if err := parseAll("-v", valueOf[[]string](f, "volume"), f.parseVolume, &volumes); err != nil {
+	var mounts []mount
+	if err := parseAll("-v", valueOf[[]string](f, "volume"), f.parseVolume, &mounts); err != nil {
 		return err
 	}
 	tmpfs := filled(valueOf[[]string](f, "tmpfs"))
@@ -32,11 +34,11 @@ func (f *Flags) setMounts(job *api.Job) error {
 		case m.Type == "tmpfs":
 			tmpfs = append(tmpfs, m.Target+":"+strings.Join(m.tmpfsOptions, ","))
 		default:
-			volumes = append(volumes, m.Volume)
+			mounts = append(mounts, m)
 		}
 	}
-	if len(volumes) > 0 {
-		job.Volumes = volumes
+	if len(mounts) > 0 {
+		replaceVolumes(job, mounts)
 	}
 	if len(tmpfs) > 0 || f.Given("tmpfs") {
 		job.Tmpfs = tmpfs
@@ -44,17 +46,33 @@ func (f *Flags) setMounts(job *api.Job) error {
 	return nil
 }
 
+// replaceVolumes gives job these mounts in place of its volumes. Options for other targets stay, since orch run --like adds those mounts.
+func replaceVolumes(job *api.Job, mounts []mount) {
+	job.Volumes = nil
+	job.NoCopy = slices.Clone(job.NoCopy)
+	job.Propagation = maps.Clone(job.Propagation)
+
+	for _, m := range mounts {
+		job.Volumes = append(job.Volumes, m.Volume)
+		job.NoCopy = slices.DeleteFunc(job.NoCopy, func(target string) bool { return target == m.Target })
+		if m.noCopy {
+			job.NoCopy = append(job.NoCopy, m.Target)
+		}
+		compose.SetPropagation(job, m.Target, m.propagation)
+	}
+}
+
 // parseVolume reads a value of -v: SOURCE:TARGET[:OPTION,...]. A source without a slash names a volume or, as NAME@copy, a
 // replica of one.
-func (f *Flags) parseVolume(s string) (api.Volume, error) {
+func (f *Flags) parseVolume(s string) (v mount, err error) {
 	parts := strings.Split(s, ":")
 	if len(parts) == 1 && path.IsAbs(s) {
-		return api.Volume{}, fmt.Errorf("expected SOURCE:TARGET; for a volume with disposable data, use -v NAME:%[1]s --scratch %[1]s", s)
+		return v, fmt.Errorf("expected SOURCE:TARGET; for a volume with disposable data, use -v NAME:%[1]s --scratch %[1]s", s)
 	}
 	if len(parts) < 2 || len(parts) > 3 || parts[0] == "" || parts[1] == "" {
-		return api.Volume{}, errors.New("expected SOURCE:TARGET or SOURCE:TARGET:ro")
+		return v, errors.New("expected SOURCE:TARGET or SOURCE:TARGET:ro")
 	}
-	v := api.Volume{Type: "bind", Source: parts[0], Target: parts[1]}
+	v.Volume = api.Volume{Type: "bind", Source: parts[0], Target: parts[1]}
 	if !strings.Contains(v.Source, "/") && !strings.HasPrefix(v.Source, ".") {
 		v.Type = "volume"
 	}
@@ -63,29 +81,26 @@ func (f *Flags) parseVolume(s string) (api.Volume, error) {
 		options = strings.Split(parts[2], ",")
 	}
 	for _, option := range options {
-		key, known := volumeOptions[option]
-		switch {
-		case !known:
-			return v, fmt.Errorf("invalid option %q: must be ro or rw", option)
-		case key != "":
-			if err := f.unsupportedLike("-v with "+option, key); err != nil {
+		switch option {
+		case "ro", "rw", "cached", "delegated", "consistent":
+		case "nocopy":
+			v.noCopy = true
+		case "private", "rprivate", "shared", "rshared", "slave", "rslave":
+			v.propagation = option
+		case "z", "Z":
+			if err := f.unsupportedLike("-v with "+option, "volumes.bind.selinux"); err != nil {
 				return v, err
 			}
+		default:
+			return v, fmt.Errorf("invalid option %q: must be ro or rw", option)
 		}
 	}
 	v.ReadOnly = slices.Contains(options, "ro")
 	if v.ReadOnly && slices.Contains(options, "rw") {
 		return v, errors.New("ro and rw cannot be used together")
 	}
-	return finishVolume(v)
-}
-
-// volumeOptions has the options of -v. Those that orch ignores have the key of a Compose file that means the same.
-var volumeOptions = map[string]string{
-	"ro": "", "rw": "", "cached": "", "delegated": "", "consistent": "", "private": "", "rprivate": "",
-	"z": "volumes.bind.selinux", "Z": "volumes.bind.selinux", "nocopy": "volumes.volume.nocopy",
-	"shared": "volumes.bind.propagation", "rshared": "volumes.bind.propagation",
-	"slave": "volumes.bind.propagation", "rslave": "volumes.bind.propagation",
+	v.Volume, err = finishVolume(v.Volume)
+	return v, err
 }
 
 // finishVolume cleans the paths of v, and gives it the type "copy" if its source is NAME@copy. It fails for a bind mount with a
@@ -106,17 +121,17 @@ func finishVolume(v api.Volume) (api.Volume, error) {
 	return v, nil
 }
 
-// mount is a value of --mount.
+// mount is a value of -v or --mount.
 type mount struct {
 	api.Volume
 	tmpfsOptions []string
+	noCopy       bool
+	propagation  string
 }
 
 // mountKeys has the keys of --mount that orch ignores or refuses, each with the key of a Compose file that means the same.
 var mountKeys = map[string]string{
-	"bind-propagation": "volumes.bind.propagation", "bind-recursive": "volumes.bind.recursive",
-	"bind-nonrecursive": "volumes.bind.recursive",
-	"volume-label":      "volumes.volume.labels", "volume-nocopy": "volumes.volume.nocopy", "volume-subpath": "volumes.volume.subpath",
+	"volume-label": "volumes.volume.labels", "volume-subpath": "volumes.volume.subpath",
 }
 
 // parseMount reads KEY=VALUE,... as docker run does: a field with a comma stands in double quotes.
@@ -176,6 +191,17 @@ func (m *mount) set(key, value string) (err error) {
 		m.ReadOnly, err = strconv.ParseBool(cmp.Or(value, "true"))
 		if err != nil {
 			return fmt.Errorf("%s must be true or false", key)
+		}
+	case "volume-nocopy":
+		m.noCopy, err = strconv.ParseBool(cmp.Or(value, "true"))
+		if err != nil {
+			return fmt.Errorf("%s must be true or false", key)
+		}
+	case "bind-propagation":
+		m.propagation = value
+	case "bind-recursive", "bind-nonrecursive":
+		if value != "enabled" && value != "false" {
+			return fmt.Errorf("%s is not supported: bind mounts are always recursive", key)
 		}
 	case "volume-driver":
 		m.Driver = value

@@ -11,7 +11,7 @@ import (
 func TestUnsupportedFlagsHaveUnsupportedKeys(t *testing.T) {
 	all := maps.Clone(unsupported)
 	maps.Copy(all, mountKeys)
-	maps.Copy(all, volumeOptions)
+	all["-v with z"] = "volumes.bind.selinux"
 	for name, key := range all {
 		if text, _ := compose.Unsupported(key); key != "" && text == "" {
 			t.Errorf("%s: got nothing to say of the key %s, want that it is ignored or refused", name, key)
