@@ -127,7 +127,7 @@ services:
   late:
     <<: *tiny
     command: [count, /data/starts, sleep]
-    healthcheck: {test: [CMD, /tiny, cat, /data/open], interval: 200ms, retries: 1}
+    healthcheck: {test: [CMD, /tiny, cat, /data/open], interval: 200ms, retries: 1, start_period: 5m}
   opens: {<<: *tiny, command: [touch, /data/open], depends_on: [server]}
   server: {<<: *tiny, command: [listen, "7000"], restart: "no", healthcheck: {test: [CMD, curl, localhost:7000]}}
   asks:

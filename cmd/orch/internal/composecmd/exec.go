@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
@@ -132,8 +133,8 @@ func (s execStep) commandLine() line {
 
 // cp has the flags of orch compose cp.
 type cp struct {
-	archive, followLink bool
-	index               int
+	archive, followLink, all bool
+	index                    int
 }
 
 func newCopyCommand(s *session) *cobra.Command {
@@ -150,7 +151,7 @@ Use --index to select a single task.`,
 	f.BoolVarP(&c.archive, "archive", "a", false, "preserve user and group IDs")
 	f.BoolVarP(&c.followLink, "follow-link", "L", false, "if the source is a symbolic link, copy what it points to")
 	indexFlag(cmd, &c.index)
-	ignore(f, "all", "to copy to the task of a one-off command, use orch cp")
+	f.BoolVar(&c.all, "all", false, "also copy to the running one-off commands of the service")
 	return s.command(cmd, func(cmd *cobra.Command, args []string) error {
 		from, to, err := taskcopy.ParsePlaces(args)
 		if err != nil {
@@ -190,10 +191,16 @@ func (c *cp) translate(now snapshot, from, to taskcopy.Place) ([]step, error) {
 	}
 
 	targets := output.Texts(now.running(job), func(t api.Task) string { return t.ID })
-	switch {
-	case c.index != 0 || len(targets) < 2:
+	if c.index != 0 || len(targets) < 2 {
 		targets = []string{job.Name}
-	case from.Path == "-":
+	}
+	if c.all && c.index == 0 {
+		isCommand := func(j api.Job) bool {
+			return deploy.IsOneOff(j) && now.serviceOf(j) == to.Name && len(now.running(j)) > 0
+		}
+		targets = append(targets, namesOf(filter(now.jobs, isCommand))...)
+	}
+	if len(targets) > 1 && from.Path == "-" {
 		return nil, exit.Usagef("cannot copy stdin to all %d tasks of %s; choose one with --index", len(targets), to.Name)
 	}
 

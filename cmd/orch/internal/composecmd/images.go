@@ -1,8 +1,11 @@
 package composecmd
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
 )
@@ -33,12 +36,45 @@ from this host uses these images, unless their source files have changed.`,
 	refuse(f, "check", "no cluster is needed for this; run: docker compose build --check")
 	refuse(f, "print", "no cluster is needed for this; run: docker compose build --print")
 	return s.command(cmd, func(cmd *cobra.Command, services []string) error {
+		if push {
+			if err := s.checkPush(cmd, services); err != nil {
+				return err
+			}
+		}
+
 		b.Progress = s.buildProgress(cmd, "quiet")
 		options := deploy.Options{Build: b, NoDeps: !withDependencies}
 		return s.unlessDry("build", func() error {
 			return s.invocation(cmd).deployer().Build(cmd.Context(), s.sourceOf(services), options, push)
 		})
 	})
+}
+
+// checkPush refuses the ignored flags and keys that make a difference once an image is in a registry.
+func (s *session) checkPush(cmd *cobra.Command, services []string) error {
+	const hint = "no cluster is needed for this; run: docker compose build --push"
+	isOn := func(value string) bool { return value != "" && value != "false" }
+	for _, name := range []string{"provenance", "sbom"} {
+		if isOn(cmd.Flag(name).Value.String()) {
+			return notSupported("--push with --"+name, hint)
+		}
+	}
+
+	file, err := compose.Load(cmd.Context(), s.sourceOf(services))
+	if err != nil {
+		return unreadable(err)
+	}
+	for _, name := range file.ServiceNames() {
+		service := file.Services[name]
+		switch build := service.Build; {
+		case build == nil, !cli.Matches(services, name):
+		case isOn(build.Provenance), isOn(build.SBOM):
+			return notSupported("--push with the attestations of service "+name, hint)
+		case slices.ContainsFunc(build.Platforms, func(platform string) bool { return platform != service.Platform }):
+			return notSupported("--push with the build.platforms of service "+name, hint)
+		}
+	}
+	return nil
 }
 
 func newPullCommand(s *session) *cobra.Command {

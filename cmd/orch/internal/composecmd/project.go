@@ -187,6 +187,9 @@ func (p *project) depth(service string, known map[string]int) int {
 	return known[service]
 }
 
+// keepsRunning reports whether job is meant to run until it is stopped, so that its health can be awaited.
+func keepsRunning(job api.Job) bool { return job.Type != api.BatchJob }
+
 // isStep reports whether job is a step of pre_start, which only a deploy runs.
 func isStep(job api.Job) bool { return job.Labels[api.LabelPreStartOf] != "" }
 

@@ -27,6 +27,7 @@ import (
 type run struct {
 	program
 	remove, noDeps, build            bool
+	removeOrphans                    bool
 	servicePorts, useAliases         bool
 	name, pull                       string
 	withoutData, takeOver            bool
@@ -67,15 +68,23 @@ The task is removed when it exits, as with --rm. With -d, it is kept until you r
 	f.BoolVar(&r.useAliases, "use-aliases", false, "use the network aliases of the service")
 	f.StringArrayVar(&r.capAdd, "cap-add", nil, "add a Linux `CAPABILITY`")
 	f.StringArrayVar(&r.capDrop, "cap-drop", nil, "drop a Linux `CAPABILITY`")
+	f.BoolVar(&r.removeOrphans, "remove-orphans", false, "first remove exited one-off commands, and services that are no longer in the Compose file")
 	overrideFlags(cmd, &r.withoutData, &r.takeOver)
 	cosmetic(f, "quiet,q", "quiet-build", "quiet-pull")
-	ignore(f, "remove-orphans", "to remove orphans, run: orch compose up --remove-orphans")
 	return s.command(cmd, func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
 			return exit.Usagef("a service is required: %s", cmd.UseLine())
 		}
+		if r.detach && r.remove {
+			return notSupported("--rm with -d", "omit --rm, and remove the job later: orch rm JOB")
+		}
 		if err := r.resolveVolumes(s, cmd); err != nil {
 			return err
+		}
+		if r.removeOrphans {
+			if err := s.playFor(cmd, args[:1], withoutOrphans); err != nil {
+				return err
+			}
 		}
 
 		job, err := r.prepare(s, cmd, args[0])
@@ -89,6 +98,13 @@ The task is removed when it exits, as with --rm. With -d, it is kept until you r
 		}
 		return s.play(cmd.Context(), cmd, sc)
 	})
+}
+
+// withoutOrphans returns the script that removes the project's orphans, except the one-off commands that still run.
+func withoutOrphans(p *project, _ []string) (sc script, _ error) {
+	goes := func(job api.Job) bool { return !deploy.IsOneOff(job) || hasEnded(job) }
+	sc.add(removeStep{}, namesOf(filter(p.orphans(), goes)))
+	return sc, nil
 }
 
 // resolveVolumes gives each volume of -v that the files declare the name that it has in the cluster, and warns of paths.
@@ -131,10 +147,7 @@ func (r *run) prepare(s *session, cmd *cobra.Command, service string) (job api.J
 
 // translate returns a script with one step, which runs command like job, that of service.
 func (r *run) translate(job api.Job, service string, command []string, terminal bool) (sc script, _ error) {
-	switch {
-	case r.detach && r.remove:
-		sc.report().Warnf("--rm is ignored with -d; to remove the job, run: orch rm JOB")
-	case !r.detach && !r.remove && r.name != "":
+	if !r.detach && !r.remove && r.name != "" {
 		sc.report().Warnf("job %s will be removed when its command exits, even without --rm", r.name)
 	}
 

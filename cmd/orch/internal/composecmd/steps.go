@@ -12,6 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/deployview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
 // A deployStep is orch deploy.
@@ -127,6 +128,33 @@ func (s waitStep) run(ctx context.Context, in invocation) error {
 func (s waitStep) commandLine() line {
 	return line{"wait"}.seconds("timeout", s.timeout).with(s.jobs...)
 }
+
+// A healthStep waits until the health checks of jobs pass, as --wait does for services that are not deployed again.
+type healthStep struct {
+	jobs    []string
+	timeout seconds
+}
+
+func (s healthStep) on(names []string) step {
+	s.jobs = names
+	return s
+}
+
+func (s healthStep) run(ctx context.Context, in invocation) error {
+	return in.session.Connect(ctx, func(ctx context.Context, c console.Client) error {
+		for _, name := range s.jobs {
+			waiter := console.NewWaiter(in.session.Env, c, s.timeout.or(deploy.DefaultTimeout).Limit)
+			watch := &progress.Job{Waiter: waiter, Name: name, Healthy: true, FailsIfUnhealthy: true}
+			if err := watch.UntilReached(ctx, nil); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// commandLine returns the nearest command. Unlike this step, it does not wait for health checks.
+func (s healthStep) commandLine() line { return waitStep(s).commandLine() }
 
 // A scaleStep is orch scale. Each size is JOB=N, with N as the user has written it.
 type scaleStep struct{ sizes []string }

@@ -11,9 +11,8 @@ import (
 
 // The hints that commands and flags share.
 const (
-	createHint    = "containers are created when tasks start; to prepare images, use orch compose build or orch compose pull"
-	anonymousHint = "no volume is deleted; to delete both anonymous and named volumes, run: orch compose down -v SERVICE"
-	watchHint     = "to apply changes, run: orch compose up -d"
+	createHint = "containers are created when tasks start; to prepare images, use orch compose build or orch compose pull"
+	watchHint  = "to apply changes, run: orch compose up -d"
 )
 
 // unsupported has the commands of docker compose that orch lacks, with what to do instead.
@@ -55,7 +54,7 @@ const (
 	refusedBecause = "orch.refused"
 )
 
-// ignore adds a flag that has no effect but a warning. See [unhonoured] for spec.
+// ignore adds a flag that has no effect but a warning, and that only tunes Docker Compose. See [unhonoured] for spec.
 func ignore(f *pflag.FlagSet, spec, why string) { unhonoured(f, spec, ignoredBecause, why) }
 
 // refuse adds a flag without whose effect the command would do something else than is asked for. See [unhonoured] for spec.

@@ -23,6 +23,7 @@ type up struct {
 	build, noBuild, noDeps          bool
 	forceRecreate, noRecreate       bool
 	recreateDeps, removeOrphans     bool
+	renewVolumes                    bool
 	withoutData, takeOver           bool
 	pull                            string
 	progress                        deploy.BuildProgress
@@ -45,6 +46,9 @@ including services that were already running. With -d, they run in the backgroun
 Unlike docker compose, up waits until the services are running, and exits with code 6 if one fails.
 It rebuilds an image whenever its files have changed, and replaces tasks one at a time.
 
+With -V, all tasks of a service with anonymous volumes stop before the new ones start. The old
+volumes can be restored for 24 hours: see orch volume restore.
+
 With --abort-on-container-exit, --abort-on-container-failure or --exit-code-from, services without a
 restart policy are not restarted after a failure, until the next up. The successful exit of a
 service that others wait for does not abort the command.`,
@@ -61,7 +65,8 @@ service that others wait for does not abort the command.`,
 	pullFlag(cmd, &u.pull)
 	f.BoolVar(&u.noDeps, "no-deps", false, "do not deploy the dependencies of the named services")
 	f.BoolVar(&u.forceRecreate, "force-recreate", false, "replace the tasks, even if nothing has changed")
-	f.BoolVar(&u.recreateDeps, "always-recreate-deps", false, "with --force-recreate, also recreate dependencies")
+	f.BoolVar(&u.recreateDeps, "always-recreate-deps", false, "replace the tasks of the named services' dependencies")
+	f.BoolVarP(&u.renewVolumes, "renew-anon-volumes", "V", false, "recreate the services with new anonymous volumes, and delete the old ones")
 	f.BoolVar(&u.noRecreate, "no-recreate", false, "start existing services without updating them")
 	f.BoolVar(&u.removeOrphans, "remove-orphans", false, "remove the services that are no longer in the Compose file")
 	f.StringArrayVar(&u.scale, "scale", nil, "override the number of replicas: `SERVICE=N`")
@@ -76,7 +81,6 @@ service that others wait for does not abort the command.`,
 	secondsFlag(f, &u.stopTimeout, "timeout", "t", "`SECONDS` to wait before killing tasks when an attached up stops them")
 	overrideFlags(cmd, &u.withoutData, &u.takeOver)
 	cosmetic(f, "no-color", "quiet-pull", "quiet-build", "menu", "yes,y")
-	ignore(f, "renew-anon-volumes,V", anonymousHint)
 	refuse(f, "no-start", createHint)
 	refuse(f, "watch,w", watchHint)
 	return s.command(cmd, func(cmd *cobra.Command, services []string) error {
@@ -133,8 +137,8 @@ func (u *up) check() error {
 	switch {
 	case (u.detach || u.wait) && u.aborts():
 		return exit.Usagef("-d and --wait cannot be used with --abort-on-container-exit, --abort-on-container-failure or --exit-code-from")
-	case u.noRecreate && (u.forceRecreate || u.recreateDeps):
-		return exit.Usagef("--no-recreate cannot be used with --force-recreate or --always-recreate-deps")
+	case u.noRecreate && (u.forceRecreate || u.recreateDeps || u.renewVolumes):
+		return exit.Usagef("--no-recreate cannot be used with --force-recreate, --always-recreate-deps or --renew-anon-volumes")
 	case u.build && u.noBuild:
 		return exit.Usagef("--build and --no-build cannot be used together")
 	}
@@ -191,19 +195,17 @@ func (u *up) translate(p *project, named []string) (sc script, _ error) {
 		sc.report().Warnf("--timeout is ignored: a task that is replaced gets the stop_grace_period of its service")
 	}
 
-	switch {
-	case u.recreateDeps && !u.forceRecreate:
-		sc.report().Warnf("--always-recreate-deps is ignored without --force-recreate")
-	case u.recreateDeps && len(named) > 0:
-		named = all
-	}
-
 	if u.aborts() {
 		u.rewind(&sc, p, all)
 	}
 
 	next.source.Services, next.scale = named, u.scale
-	next.options.Recreate, next.options.NoDeps = u.forceRecreate, u.noDeps
+	next.options.Recreate, next.options.NoDeps = u.forceRecreate || u.renewVolumes, u.noDeps
+	next.options.RenewVolumes = u.renewVolumes
+	next.options.RecreateDeps = u.recreateDeps && !next.options.Recreate
+	if u.recreateDeps && next.options.Recreate && len(named) > 0 {
+		next.source.Services = all
+	}
 	next.options.RerunCompleted = true
 	next.options.PruneFlag = "--remove-orphans"
 	sc.steps = append(sc.steps, next)
@@ -238,6 +240,10 @@ func (u *up) withoutRecreating(p *project, services []string, next deployStep) (
 		sc.steps = append(sc.steps, next)
 	} else if u.removeOrphans {
 		sc.add(removeStep{}, namesOf(p.orphans()))
+	}
+
+	if u.wait {
+		sc.add(healthStep{timeout: u.waitTimeout}, namesOf(filter(p.selected(services), keepsRunning)))
 	}
 	return sc
 }

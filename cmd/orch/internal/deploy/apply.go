@@ -35,6 +35,7 @@ type rollout struct {
 	done           chan struct{} // closed when the rollout has succeeded or failed
 	err            error         // why it failed; valid once done is closed
 	changed        bool          // deploy has changed or restarted the job
+	replaced       bool          // its tasks get new containers; set before started is closed, if a dependent restarts with it
 	stoppedOrphans []string      // orphans that were stopped because they wrote to the service's data
 
 	// These are set if the job was stopped for its pre_start.
@@ -47,6 +48,9 @@ type rollout struct {
 func (a *applier) apply(ctx context.Context, c console.Client) error {
 	orphans := a.plan.orphans()
 
+	if err := a.deleteStaleVolumes(ctx, c); err != nil {
+		return err
+	}
 	a.rollOutAll(ctx, c)
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -181,6 +185,15 @@ func (a *applier) rollOut(ctx context.Context, c console.Client, s *rollout) err
 		return err
 	}
 
+	if err := a.noteReplacement(ctx, c, s); err != nil {
+		return err
+	}
+	if len(oldTemplates) == 0 {
+		if err := a.restartAfterDependencies(ctx, c, s); err != nil {
+			return err
+		}
+	}
+
 	if !a.shouldWatch(s) {
 		watch.NotWatched()
 		return nil
@@ -236,6 +249,7 @@ func (a *applier) watch(c console.Client, s *rollout) *progress.Job {
 	j.AfterFailure = s.Job.Monitor()
 	j.Monitor = initialMonitorPeriod(s.Job, a.plan.stored[s.Job.Name])
 	j.Healthy = a.opts.WaitHealthy || a.plan.hasDependent(s.Name, compose.Healthy)
+	j.FailsIfUnhealthy = true
 	j.Ended = a.plan.hasDependent(s.Name, compose.Ended)
 	j.Runs = func() { close(s.started) }
 	return j

@@ -32,6 +32,12 @@ type Options struct {
 	Pull      PullPolicy
 	Build     BuildOptions
 
+	// RecreateDeps replaces the tasks of the services that are deployed only because the named ones depend on them.
+	RecreateDeps bool
+
+	// RenewVolumes gives the named services, or all, new anonymous volumes, and deletes the old ones restorably.
+	RenewVolumes bool
+
 	// RerunCompleted runs awaited services again even if they have succeeded and are unchanged, as docker compose up does.
 	RerunCompleted bool
 

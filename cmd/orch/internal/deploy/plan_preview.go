@@ -34,6 +34,9 @@ func (pl *planner) preview(ctx context.Context, c console.Client) error {
 		if err := pl.previewService(ctx, c, s, trial.planned[s.Name], &result); err != nil {
 			return fmt.Errorf("cannot plan %s: %w", s.Job.Name, err)
 		}
+		if trial.restartsAfterDependency(s) {
+			result.Changes[len(result.Changes)-1] = "restart " + s.Job.Name + ": a dependency is replaced"
+		}
 	}
 
 	for _, p := range pl.plan.newDirs {
@@ -115,7 +118,9 @@ func (pl *planner) describeSteps(ctx context.Context, c console.Client, s *compo
 // recreate. It returns a copy in which no task is shown as kept.
 func (pl *planner) markRecreated(slots []api.PlanSlot) []api.PlanSlot {
 	reason := "--force-recreate"
-	if !pl.opts.Recreate {
+	if pl.opts.RecreateDeps {
+		reason = "--always-recreate-deps"
+	} else if !pl.opts.Recreate {
 		reason = "a service in its volumes_from has changed"
 	}
 

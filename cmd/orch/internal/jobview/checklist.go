@@ -3,6 +3,7 @@ package jobview
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
@@ -59,6 +60,7 @@ var checklist = []struct {
 	{Succeeded, ByDeploy, Write.publishedPorts},
 	{Succeeded, ByRun | ByDeploy, Write.unusedPorts},
 	{Succeeded, ByDeploy, Write.anonymousVolumesOfDeploy},
+	{Succeeded, ByDeploy, Write.nextRuns},
 }
 
 // A Write describes to the checklist what a command does to jobs.
@@ -130,6 +132,22 @@ func (w Write) anonymousVolumesOfDeploy(ctx context.Context, c console.Client) {
 		return existed
 	})
 	warnOfAnonymousVolumes(ctx, w.Report, c, "add a volume for %[1]s to the Compose file, with name: %[2]s", added...)
+}
+
+// nextRuns prints when each new or changed schedule is due, which also shows its time zone.
+func (w Write) nextRuns(ctx context.Context, c console.Client) {
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+
+	for _, job := range w.Jobs {
+		old, _ := w.before(job.Name)
+		if job.Schedule == "" || scheduleText(job) == scheduleText(old) {
+			continue
+		}
+		if stored, err := c.Job(ctx, job.Name); err == nil {
+			reportNextRun(w.Report, time.Now(), stored)
+		}
+	}
 }
 
 func (w Write) domains(ctx context.Context, c console.Client) {

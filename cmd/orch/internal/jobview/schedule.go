@@ -22,17 +22,19 @@ func nextRun(job api.Job) time.Time {
 }
 
 // PrintNextRun prints to stderr when a job with a schedule runs next, in the schedule's time zone, or that the schedule is paused.
-func PrintNextRun(env *console.Env, job api.Job) {
+func PrintNextRun(env *console.Env, job api.Job) { reportNextRun(env.Report(), env.Now(), job) }
+
+func reportNextRun(report output.Reporter, now time.Time, job api.Job) {
 	next := nextRun(job)
 	if next.IsZero() {
-		env.Report().Notef("%s is stopped, and its schedule is paused. To run it now and resume the schedule: orch restart %s",
+		report.Notef("%s is stopped, and its schedule is paused. To run it now and resume the schedule: orch restart %s",
 			job.Name, job.Name)
 		return
 	}
 	if zone, err := time.LoadLocation(job.TimeZone); err == nil {
 		next = next.In(zone)
 	}
-	env.Report().Notef("%s runs next at %s, %s", job.Name, next.Format("2006-01-02 15:04 MST"), untilText(env.Now(), next))
+	report.Notef("%s runs next at %s, %s", job.Name, next.Format("2006-01-02 15:04 MST"), untilText(now, next))
 }
 
 // scheduledText returns the text that follows the status of a job in a table, such as ", next run in 3m (0 3 * * *)". It returns ""

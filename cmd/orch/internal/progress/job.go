@@ -34,6 +34,9 @@ type Job struct {
 	Retried       bool          // the change only restarted a failed job, so there is no version to roll back to
 	Removal       bool          // the change removes the job
 
+	// FailsIfUnhealthy ends a wait for health once a task has used up the retries of its check, as Docker Compose does.
+	FailsIfUnhealthy bool
+
 	written      uint64            // the generation that the change has written
 	template     string            // the template hash of that generation
 	stored       string            // text that says on how many nodes the change is stored

@@ -1,0 +1,161 @@
+package deploy
+
+// This file gives services new anonymous volumes. The nodes delete no volume that a job uses, so its job is removed and created again.
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/preview"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
+)
+
+// AnonymousVolumes returns the anonymous volumes that go with the jobs of r, and with these services of file even if they have no job.
+// File may be nil. It fails if another job uses one of them, since the service would then get its old volume back.
+func AnonymousVolumes(file *compose.Project, services []string, r preview.Removal, all []api.VolumeCopy) ([]preview.Verdict, error) {
+	for _, job := range r.Jobs {
+		r.Declared = append(r.Declared, job.AnonymousVolumes()...)
+	}
+	if file != nil {
+		for _, service := range services {
+			r.Declared = append(r.Declared, file.AnonymousNames(service)...)
+		}
+	}
+
+	var stale []preview.Verdict
+	for _, v := range r.Decide(all) {
+		isAnonymous := v.Entries[0].Path != "" || api.Job{Volumes: r.Declared}.Mounts(v.Name)
+		switch {
+		case !isAnonymous, isKeptByName(file, r.All, v):
+		case v.Fate == preview.Deleted:
+			stale = append(stale, v)
+		case v.Fate == preview.KeptInUse:
+			return nil, api.Errorf(api.VolumeInUse, "anonymous volume %s is also used by %s", v.Name, strings.Join(v.Others, ", ")).
+				WithHint("name all services that share the volume")
+		default:
+			return nil, api.Errorf(api.VolumeInUse, "%s", v.WhyKept())
+		}
+	}
+	return stale, nil
+}
+
+// isKeptByName reports whether a user has turned an anonymous volume into a named one, by mounting it under its name.
+func isKeptByName(file *compose.Project, jobs []api.Job, v preview.Verdict) bool {
+	if file != nil {
+		for _, declared := range file.Volumes {
+			if declared.Name == v.Name {
+				return true
+			}
+		}
+	}
+
+	// Jobs name no other volume of a task.
+	return v.Entries[0].Path != "" && slices.ContainsFunc(jobs, func(job api.Job) bool {
+		return slices.ContainsFunc(job.Volumes, func(m api.Volume) bool { return m.Source == v.Name && !job.IsAnonymous(m) })
+	})
+}
+
+// findStaleVolumes finds the anonymous volumes that Options.RenewVolumes replaces. A dry run reports them.
+func (pl *planner) findStaleVolumes(ctx context.Context, c console.Client) error {
+	if !pl.opts.RenewVolumes {
+		return nil
+	}
+
+	p := pl.plan
+	var services []string
+	removal := preview.Removal{All: p.storedJobs(), Project: p.Project}
+	for _, s := range p.Services {
+		if !p.isRequested(s.Name) {
+			continue
+		}
+		services = append(services, s.Name)
+		if job, exists := p.stored[s.Job.Name]; exists {
+			removal.Jobs = append(removal.Jobs, job)
+		}
+	}
+
+	listCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+	volumes, err := preview.VolumesForRemoval(listCtx, pl.report, c)
+	if err != nil {
+		return fmt.Errorf("cannot list the anonymous volumes of %s: %w", p.Project, err)
+	}
+	p.staleVolumes, err = AnonymousVolumes(pl.files.project, services, removal, volumes)
+	if err != nil {
+		return err
+	}
+
+	if pl.opts.DryRun {
+		for _, v := range p.staleVolumes {
+			pl.report.DryRunf("replace anonymous volume %s with a new one", v.Name)
+			preview.PlanDeletion(ctx, c, v.Name).Preview(pl.report, v.Entries)
+		}
+	}
+	return CheckRemoval(slices.Concat(removal.All, p.otherJobs), p.usersOfStaleVolumes())
+}
+
+// usersOfStaleVolumes returns the sorted names of the jobs that have to be removed before their anonymous volumes.
+func (p *plan) usersOfStaleVolumes() (jobs []string) {
+	for _, v := range p.staleVolumes {
+		jobs = append(jobs, v.Users...)
+	}
+	slices.Sort(jobs)
+	return slices.Compact(jobs)
+}
+
+// deleteStaleVolumes removes the stale volumes with their jobs, which the plan then treats as new. It runs after the builds and checks, so
+// that their failure leaves the services running.
+func (a *applier) deleteStaleVolumes(ctx context.Context, c console.Client) error {
+	jobs := a.plan.usersOfStaleVolumes()
+	a.plan.renewed = map[string]bool{}
+	for _, name := range jobs {
+		if err := a.removeForRenewal(ctx, c, name, jobs); err != nil {
+			return fmt.Errorf("cannot renew the anonymous volumes of %s: %w", name, err)
+		}
+		a.plan.renewed[name] = true
+		delete(a.plan.stored, name)
+	}
+
+	for _, v := range a.plan.staleVolumes {
+		if err := a.deleteRestorably(ctx, c, v.Name); err != nil {
+			return fmt.Errorf("cannot delete anonymous volume %s, so its service was not deployed again: %w", v.Name, err)
+		}
+	}
+	return nil
+}
+
+// deleteRestorably deletes a volume that is being replaced, and prints how to restore it.
+func (a *applier) deleteRestorably(ctx context.Context, c console.Client, name string) error {
+	deletion := preview.PlanDeletion(ctx, c, name)
+	deletion.IsReplaced = true
+
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+	removed, err := c.RemoveVolume(ctx, name, "")
+	if api.CodeOf(err) == api.VolumeNotFound {
+		return nil
+	}
+	deletion.Report(a.report, removed)
+	return err
+}
+
+// removeForRenewal removes the named job, which is one of all, and waits until its tasks have stopped.
+func (a *applier) removeForRenewal(ctx context.Context, c console.Client, name string, all []string) error {
+	writeCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+	before, err := progress.StatusOf(writeCtx, c, name)
+	if err != nil {
+		return err
+	}
+	if _, err := RemoveJob(writeCtx, c, name, all, api.WriteOptions{}); err != nil {
+		return err
+	}
+
+	watch := &progress.Job{Waiter: a.observer.Waiter(c, a.opts.Timeout.Limit), Name: name}
+	return watch.UntilGone(ctx, before)
+}
