@@ -68,7 +68,8 @@ The task is removed when it exits, as with --rm. With -d, it is kept until you r
 	f.BoolVar(&r.useAliases, "use-aliases", false, "use the network aliases of the service")
 	f.StringArrayVar(&r.capAdd, "cap-add", nil, "add a Linux `CAPABILITY`")
 	f.StringArrayVar(&r.capDrop, "cap-drop", nil, "drop a Linux `CAPABILITY`")
-	f.BoolVar(&r.removeOrphans, "remove-orphans", false, "first remove exited one-off commands, and services that are no longer in the Compose file")
+	f.BoolVar(&r.removeOrphans, "remove-orphans", false,
+		"first remove exited one-off commands, and services that are no longer in the Compose file")
 	overrideFlags(cmd, &r.withoutData, &r.takeOver)
 	cosmetic(f, "quiet,q", "quiet-build", "quiet-pull")
 	return s.command(cmd, func(cmd *cobra.Command, args []string) error {
