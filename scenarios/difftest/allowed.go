@@ -18,7 +18,7 @@ var allowances = []allowance{
 	{"Moves, drains and `stop` may lose files outside volumes.", lostOutsideVolumes},
 	{"A mounted text file may be copied into the container. That copy is read-only.", refusedInCopy},
 	{"A service whose copied files you have edited gets new containers from `restart`, and loses files outside volumes.", replacedForEdits},
-	{"orch may keep data that Docker drops, such as an anonymous volume after `down` and `up`. `down -v` deletes it.", keptLonger},
+	{"orch may keep data that Docker drops, such as an anonymous volume after `down` and `up`. `up -V`, `rm -v` and `down -v` delete it.", keptLonger},
 	{"Old data that a move has set aside stays, even after `down -v`.", setAside},
 	{"`cp` may fail on a tmpfs, where Docker silently copies nothing.", refusedTmpfs},
 }

@@ -20,6 +20,8 @@ func TestFlagsWorkOrAreRefused(t *testing.T) {
 		call
 		lines, says string
 	}{
+		{call{untidy, "kill --remove-orphans", ""}, "stop --stop-timeout=0s shop-db shop-old", ""},
+		{call{running, "start --wait db", ""}, "wait shop-db", ""},
 		{call{running, "rm -fsv db", ""}, "rm shop-db; volume rm shop-db_cache", "Removed volume shop-db_cache"},
 		{call{running, "rm -fv", ""}, "", "No stopped services to remove"},
 		{call{removed, "rm -fv", ""}, "volume rm shop-db_cache", "Removed volume shop-db_cache"},

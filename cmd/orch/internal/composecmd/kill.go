@@ -10,11 +10,14 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
 func newKillCommand(s *session) *cobra.Command {
 	var signal string
+	var withOrphans bool
 	cmd := &cobra.Command{
 		Use:   "kill [SERVICE...]",
 		Short: "Force-stop services, or send them a signal",
@@ -23,9 +26,14 @@ running task instead. If a task then exits, its restart policy applies.`,
 		Example: "  orch compose kill web\n  orch compose kill -s HUP proxy",
 	}
 	cmd.Flags().StringVarP(&signal, "signal", "s", "SIGKILL", "`SIGNAL` to send, by name or number")
-	ignore(cmd.Flags(), "remove-orphans", "to remove an orphan, run: orch rm JOB")
+	cmd.Flags().BoolVar(&withOrphans, "remove-orphans", false, "also include the services that are no longer in the Compose file")
 
 	return s.translated(cmd, func(p *project, services []string) (sc script, _ error) {
+		if withOrphans && len(services) == 0 {
+			orphans := filter(p.orphans(), func(j api.Job) bool { return !deploy.IsOneOff(j) })
+			services = output.Texts(append(p.selected(nil), orphans...), p.serviceOf)
+		}
+
 		if name := strings.TrimPrefix(strings.ToUpper(signal), "SIG"); name == "KILL" || name == "9" {
 			return p.stop(stopStep{timeout: secondsOf(0)}, services), nil
 		}

@@ -218,7 +218,7 @@ func TestTranslation(t *testing.T) {
 		{call{running, "up -d --no-recreate --scale web=4", ""}, "scale shop-web=4", ""},
 		{call{untidy, "up -d --no-recreate web", ""}, "restart --in-place shop-db; deploy --no-deps --service=web", ""},
 		{call{removed, "--dry-run up", ""}, "deploy --dry-run", "dry run: orch deploy"},
-		{call{removed, "up -dV", ""}, "deploy", "--renew-anon-volumes is ignored"},
+		{call{removed, "up -dV", ""}, "deploy --force-recreate", ""},
 		{call{removed, "up --no-start", ""}, "", "--no-start is not supported"},
 		{call{removed, "up -d --exit-code-from web", ""}, "", "cannot be used with --abort-on-container-exit"},
 		{call{removed, "up --exit-code-from report web", ""}, "", "report is not among the services being started: web, db"},

@@ -24,7 +24,6 @@ var ignoredFlags = map[string]string{
 	"only a pushed image has it, and --push refuses it":     `build:provenance build:sbom`,
 	"the command acts on it, although the help leaves it out": `compose:all-resources up:quiet-pull up:quiet-build build:quiet run:quiet
 		run:quiet-build run:quiet-pull`,
-	"lifecycle.go has yet to support it": `start:wait kill:remove-orphans`,
 }
 
 // A flag that changes the result under Docker Compose has to work or be refused. All flags without an effect are hidden.

@@ -314,5 +314,5 @@ func hasCleanExit(ctx context.Context, c console.Client, job string) bool {
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
 	tasks, _ := c.Tasks(ctx, api.TaskFilter{Job: job, All: true}) // an error only costs the user a hint
-	return slices.ContainsFunc(tasks, func(t api.Task) bool { return t.ExitCode != nil && *t.ExitCode == 0 })
+	return slices.ContainsFunc(tasks, func(t api.Task) bool { return t.State != api.Stopped && t.ExitCode != nil && *t.ExitCode == 0 })
 }

@@ -242,6 +242,7 @@ func (oo *oneOff) awaitConditions(ctx context.Context, c console.Client, toRun m
 	for _, s := range oo.plan.Services {
 		watch := oo.observer.Watch(c, s.Job.Name, DefaultTimeout)
 		watch.Healthy = slices.Contains(required[s.Name], compose.Healthy)
+		watch.FailsIfUnhealthy = true
 		watch.Ended = slices.Contains(required[s.Name], compose.Ended)
 		if !watch.Healthy && !watch.Ended {
 			continue
