@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"strconv"
+	"slices"
 	"strings"
 	"time"
 
 	cerrdefs "github.com/containerd/errdefs"
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
 	"github.com/exitae337/orchestergo/api"
@@ -83,8 +82,12 @@ func inContainer(pid int, id string) bool {
 	if pid <= 1 {
 		return false
 	}
-	groups, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
-	return err == nil && strings.Contains(string(groups), id)
+	process, err := procfs.NewProc(pid)
+	if err != nil {
+		return false
+	}
+	groups, _ := process.Cgroups() // the process may have just exited
+	return slices.ContainsFunc(groups, func(group procfs.Cgroup) bool { return strings.Contains(group.Path, id) })
 }
 
 // hangUp ends all processes in the session of a command whose client is gone. If it cannot, the error
@@ -139,19 +142,11 @@ func (x *execution) signalSession(leader int, signal unix.Signal, patience time.
 
 // session returns the processes of the container in the session of leader.
 func (x *execution) session(leader int) (all []int) {
-	stats, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is right
-	for _, name := range stats {
-		b, err := os.ReadFile(name)
-		if err != nil {
-			continue // it has just ended
-		}
-		text := string(b)
-		f := strings.Fields(text[strings.LastIndexByte(text, ')')+1:]) // from the third field on, see proc_pid_stat(5)
-		if len(f) < 4 || f[0] == "Z" || f[3] != strconv.Itoa(leader) {
-			continue
-		}
-		if pid, err := strconv.Atoi(filepath.Base(filepath.Dir(name))); err == nil && inContainer(pid, x.container) {
-			all = append(all, pid)
+	processes, _ := procfs.AllProcs() // leader was found there
+	for _, process := range processes {
+		stat, err := process.Stat()
+		if err == nil && stat.State != "Z" && stat.Session == leader && inContainer(process.PID, x.container) {
+			all = append(all, process.PID)
 		}
 	}
 	return all
