@@ -32,7 +32,7 @@ var _ = register(Script{
 		plant("spare-with-data", "only stateless tasks get a spare", core.Faults{Bug: planted.SparesAnyTask}).from(1),
 		plant("spare-wins", "a node that was only silent keeps its tasks", core.Faults{Bug: planted.YieldsToSpares}).from(1),
 		plant("won-back-as-new", "a task stays the original if its node wins the slot back in an auction",
-			core.Faults{Local: forgetWonBack}).from(99),
+			core.Faults{Local: forgetWonBack}).from(309),
 	},
 })
 
