@@ -63,7 +63,7 @@ const changes = {
   }),
   restart: (of) => ({
     title: `Restart ${of.job}`, button: 'Restart', about: 'Tasks are replaced a few at a time. A stopped job is started.',
-    command: () => `orch restart ${of.job}`, act: () => send('POST', `v1/jobs/${of.job}/restart`),
+    command: () => `orch restart ${inPlace(of)}${of.job}`, act: () => send('POST', `v1/jobs/${of.job}/restart`),
   }),
   stop: (of) => ({
     title: `Stop ${of.job}`, button: 'Stop', about: `Stops all tasks${of.schedule ? ' and pauses the schedule' : ''}. The job is kept and can be started again.`,
@@ -75,14 +75,14 @@ const changes = {
     command: () => `orch rm ${of.job}`, act: () => send('DELETE', 'v1/jobs/' + of.job),
   }),
   'restart-project': (of) => changeProject(of.project || '', 'restart', 'Restart',
-    'Tasks are replaced a few at a time. Stopped jobs are started, and batch jobs run now.'),
+    'Tasks are replaced a few at a time. Stopped jobs are started, and batch jobs run now.', inPlace(of)),
   'stop-project': (of) => changeProject(of.project || '', 'stop', 'Stop', 'Stops all tasks. The jobs are kept and can be started again.'),
   dismiss: (of) => ({
     title: 'Dismiss the alert', button: 'Dismiss', about: `${of.message} The alert is dismissed for everyone, on all nodes.`,
     command: () => `orch status --dismiss ${quote(of.alert || '')}`, act: () => send('POST', 'v1/alerts/dismiss', { ids: [of.alert] }),
   }),
   'restart-task': (of) => ({
-    title: `Restart ${of.task}`, button: 'Restart', about: 'The task restarts on the same node.',
+    title: `Restart ${of.task}`, button: 'Restart', about: 'The task restarts on the same node. A batch task starts again on any node.',
     command: () => `orch restart ${of.task}`, act: () => send('POST', `v1/tasks/${of.task}/restart`),
   }),
   drain: (of) => ({
@@ -98,15 +98,15 @@ const changes = {
 /**
  * Returns the change that restarts or stops all jobs of a project. If some fail, it goes on with the others, and a second try is
  * only for those that failed.
- * @param {string} project @param {string} verb @param {string} button @param {string} effect @returns {Promise<Change>}
+ * @param {string} project @param {string} verb @param {string} button @param {string} effect @param {string} flags @returns {Promise<Change>}
  */
-async function changeProject(project, verb, button, effect) {
+async function changeProject(project, verb, button, effect, flags = '') {
   /** @type {string[]} */
   let left = (await get('v1/jobs')).filter((/** @type {any} */ j) => j.labels?.['orch.project'] === project).map((/** @type {any} */ j) => j.name);
   if (!left.length) throw new Error(`Project ${project} no longer has any jobs.`);
   return {
     title: `${button} the project ${project}`, button, about: `Jobs: ${left.join(', ')}. ${effect}`,
-    command: () => `orch ${verb} -p ${project}`,
+    command: () => `orch ${verb} ${flags}-p ${project}`,
     async act() {
       const faults = [];
       for (const job of [...left]) {
@@ -119,6 +119,9 @@ async function changeProject(project, verb, button, effect) {
     },
   };
 }
+
+/** Returns the flag with which the command, like the request, starts stopped tasks in their old containers. @param {DOMStringMap} of */
+const inPlace = (of) => of.idle ? '--in-place ' : '';
 
 /** Writes a word for a shell. @param {string} word */
 const quote = (word) => /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
