@@ -127,36 +127,49 @@ func (l *taskLogs) listIn(w *world.World, tracker *events.Tracker, strict bool, 
 
 // addSlot adds the logs that stand for a slot to the list.
 func (l *taskLogs) addSlot(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, out *logList) {
-	isBatch := j.Lifecycle().Batch
 	isCurrentRun := k.Incarnation == j.Incarnation()
 	if !isCurrentRun && !wantsEarlierRuns(j, l.options) {
 		return
 	}
 
-	a := w.AssignmentOf(k)
+	if isCurrentRun {
+		l.addCurrent(w, tracker, j, k, out)
+	} else if t := l.lastLog(w, j, k); t.run != "" && !isForgotten(w, t) {
+		out.add(t)
+	}
+
+	wantsPast := !j.Lifecycle().Batch || l.options.Grep != ""
+	if a := w.AssignmentOf(k); wantsPast && a != nil && a.RunEpoch() > 1 {
+		out.addPast(k, slotPast{epoch: a.RunEpoch(), remembered: slices.Clone(tracker.EarlierAttempts(k))})
+	}
+}
+
+// addCurrent adds the last attempt at a slot of the job's current run, or the one before if that has not begun.
+func (l *taskLogs) addCurrent(w *world.World, tracker *events.Tracker, j *record.Job, k record.SlotKey, out *logList) {
+	if w.WantsSlot(j, k.Slot) && w.Condition(j, k) != world.Done {
+		out.more = true
+	}
+
 	t := l.lastLog(w, j, k)
-	if t.run == "" && isCurrentRun {
+	if t.run == "" {
 		t = logBefore(w, tracker, j, k, t)
 	}
 
 	// An old instance is a current attempt for as long as it serves. Of a batch task, it would repeat the rows of the new one.
-	old := w.RunningOldInstance(j, k)
-	hasOld := old != nil && isCurrentRun && (!isBatch || t.run == "")
-	isForgotten := t.spare && !t.alive && (a == nil || !mayHaveLogs(w, t.node, a.FinishedAt))
-	isWorthListing := t.run != "" && !isForgotten || t.run == "" && isCurrentRun && !hasOld
-	if hasOld {
+	if old := w.RunningOldInstance(j, k); old != nil && (!j.Lifecycle().Batch || t.run == "") {
 		out.add(oldInstanceLog(w, k, old))
+		if t.run == "" {
+			return // an attempt that has not begun has no logs
+		}
 	}
-	if isWorthListing {
+	if t.run == "" || !isForgotten(w, t) {
 		out.add(t)
 	}
+}
 
-	if isCurrentRun && w.WantsSlot(j, k.Slot) && w.Condition(j, k) != world.Done {
-		out.more = true
-	}
-	if a != nil && a.RunEpoch() > 1 && (!isBatch || l.options.Grep != "") {
-		out.addPast(k, slotPast{epoch: a.RunEpoch(), remembered: slices.Clone(tracker.EarlierAttempts(k))})
-	}
+// isForgotten reports whether an attempt that is no longer current is on a node that has been gone for too long to be worth a note.
+func isForgotten(w *world.World, t logTask) bool {
+	return t.spare && !t.alive && !mayHaveLogs(w, t.node, w.AssignmentOf(t.slot()).FinishedAt)
 }
 
 // wantsEarlierRuns reports whether the logs of a batch job include its earlier runs. Without a schedule, they have done the same work as
