@@ -46,7 +46,7 @@ func InTimeRange(o api.LogOptions, at time.Time) bool {
 
 // A LogRotator is a [Driver] that drops the oldest output of a container when its log is full.
 type LogRotator interface {
-	// HasRotatedLog reports whether the container is known to have lost output since its last start.
+	// HasRotatedLog reports whether the container has lost its oldest output, as far as the driver can tell.
 	HasRotatedLog(ctx context.Context, id string) bool
 }
 

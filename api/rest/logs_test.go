@@ -29,7 +29,7 @@ func TestLogsAsText(t *testing.T) {
 	equal(t, "options", f.logOpts, api.LogOptions{Tail: -1, Since: time.Unix(1767366245, 5e8).UTC(), Streams: []string{"stderr"}})
 
 	_, _ = ask(t, request(t, "GET", srv.URL+"/v1/tasks/web.0/logs?follow", ""))
-	equal(t, "options left out", f.logOpts, api.LogOptions{Tail: 100, Follow: true})
+	equal(t, "options left out", f.logOpts, api.LogOptions{Tail: -1, Follow: true})
 	_, _ = ask(t, request(t, "GET", srv.URL+"/v1/tasks/web.0/logs?since=2026-01-02T14:00:00+02:00", ""))
 	if !f.logOpts.Since.Equal(noon.Truncate(time.Minute)) {
 		t.Errorf("since with an unescaped +: got %v, want noon", f.logOpts.Since)
@@ -62,7 +62,7 @@ func TestLogsOfAJobAsText(t *testing.T) {
 	res, body := ask(t, request(t, "GET", srv.URL+"/v1/jobs/web/logs?until=1767366245", ""))
 	equal(t, "body", body, "ha\n\xffone\nlf\n")
 	equal(t, "whose lines are missing", res.Trailer.Get("Orch-Log-Faults"), "n2: web.2: node unreachable")
-	equal(t, "options", f.logOpts, api.LogOptions{Tail: 100, Until: time.Unix(1767366245, 0).UTC()})
+	equal(t, "options", f.logOpts, api.LogOptions{Tail: -1, Until: time.Unix(1767366245, 0).UTC()})
 	f.lines = f.lines[1:2]
 	_, body = ask(t, request(t, "GET", srv.URL+"/v1/logs?name=web,web.0&timestamps", "", "Accept", "text/*;q=0.1, image/png"))
 	equal(t, "with times", body, "2026-01-02T12:00:00.123456789Z \xffone\n")

@@ -67,7 +67,9 @@ func (au *Auctioneer) NoteAward(
 		return award, nil, nil
 	}
 
-	if job.Lifecycle().Scheduled && au.mayMissSuccessor(now) {
+	isRerun := func(slot bidding.AwardSlot) bool { return au.index.Slot(job.Slot(slot.Slot)).Reruns() > 0 }
+	mayHaveSuccessor := job.Lifecycle().Scheduled || slices.ContainsFunc(award.Slots, isRerun)
+	if mayHaveSuccessor && au.mayMissSuccessor(now) {
 		return award, nil, temporaryRefusal(bidding.CodeWithdrawn, time.Second, "the node is still syncing with the cluster")
 	}
 
@@ -100,7 +102,7 @@ func (au *Auctioneer) NoteAward(
 }
 
 // mayMissSuccessor reports whether this node has yet to sync with a member that it reaches again. Another node may have replaced it as
-// the awarder of a scheduled job, and started the same run.
+// the awarder of a scheduled job or a rerun, and started the same task.
 func (au *Auctioneer) mayMissSuccessor(now time.Time) bool {
 	w := au.view(now)
 	for id, node := range w.Nodes {

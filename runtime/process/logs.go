@@ -52,8 +52,14 @@ func (d *Driver) Logs(ctx context.Context, id string, o api.LogOptions, each fun
 		return each(l)
 	}
 	search := runtime.NewLogSearch(o)
-	if err := d.readExisting(sources, o, ended, search, emit); err != nil || !o.Follow || ended {
+	if err := d.readExisting(sources, o, ended, search, emit); err != nil {
 		return err
+	}
+	if !o.Follow && slices.ContainsFunc(sources, func(s *logFile) bool { return s.overtaken }) {
+		return api.Errorf(api.LogsMissing, "output was dropped while it was being read, because the log reached its size limit")
+	}
+	if !o.Follow || ended {
+		return nil
 	}
 	return d.follow(ctx, a, sources, func(l api.LogLine) error { return search.Pass(l, emit) })
 }
@@ -255,6 +261,7 @@ type logFile struct {
 	read, returned int64  // how many bytes were read, and how many of them were returned as lines
 	buf            []byte // what was read and not returned yet
 	torn           bool   // buf begins within a line whose beginning was dropped
+	overtaken      bool   // output was dropped between lines that were read
 }
 
 // next returns the next line, or piece of one, within the first limit bytes of the file. It
@@ -307,6 +314,7 @@ func (s *logFile) next(limit int64) (*api.LogLine, error) {
 
 // moveTo makes the reader go on at another offset of the file. It drops the line that it has begun, whose rest is gone.
 func (s *logFile) moveTo(at int64) {
+	s.overtaken = s.overtaken || s.read > 0
 	s.read = at
 	s.returned = at
 	s.buf = nil

@@ -77,8 +77,8 @@ const (
 	AwarderUnreachable Code = "the task runs at most once and can only be scheduled by node %s, which is unreachable; " +
 		"if the node is permanently gone, remove it with orch node rm"
 	AwardUnanswered Code = "assigned to %s, which has not responded yet"
-	RanOnce         Code = "the task ran on node %s, which is lost; to run the whole job again: orch restart %s"
-	MayHaveRun      Code = "the task may have run on node %s, which is lost; to run the whole job again: orch restart %s"
+	RanOnce         Code = "the task ran on node %s, which is lost; to run it again: orch restart %s"
+	MayHaveRun      Code = "the task may have run on node %s, which is lost; to run it again: orch restart %s"
 )
 
 // Why a task stays where it is, although it should run elsewhere or in another version of its job.

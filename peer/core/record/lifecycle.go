@@ -38,11 +38,11 @@ func (j *Job) CopiesOutput() bool {
 		return false
 	}
 	isOneOff := j.Spec.Attended || j.Spec.Labels[api.LabelOneOff] != "" || j.Spec.Labels[api.LabelLike] != ""
-	return !isOneOff && j.KeepsLogs()
+	return !isOneOff && KeepsLogs(&j.Spec)
 }
 
-// KeepsLogs reports whether the job lets the engine store the output of its tasks.
-func (j *Job) KeepsLogs() bool { return j.Spec.Logging.Driver != "none" }
+// KeepsLogs reports whether a specification lets the engine store the output of its tasks.
+func KeepsLogs(spec *api.Job) bool { return spec.Logging.Driver != "none" }
 
 // WouldRunTwice reports whether this node knows that the job, which may be nil, runs at most once and has already run for the same request.
 func (j *Job) WouldRunTwice() bool {

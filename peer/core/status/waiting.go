@@ -114,10 +114,10 @@ func whyBlockedByAtMostOnce(w *world.World, job *record.Job, key record.SlotKey)
 	case world.WillNotRun: // the task must not run again
 		// If the only attempt never finished, it was lost with its node.
 		if assignment.State == api.Running {
-			return reason.New(reason.RanOnce, w.NameOf(assignment.Owner()), key.Job)
+			return reason.New(reason.RanOnce, w.NameOf(assignment.Owner()), key)
 		}
 		if !assignment.State.Final() {
-			return reason.New(reason.MayHaveRun, w.NameOf(assignment.Owner()), key.Job)
+			return reason.New(reason.MayHaveRun, w.NameOf(assignment.Owner()), key)
 		}
 	}
 	return nil

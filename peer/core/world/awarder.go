@@ -17,7 +17,7 @@ func (w *World) MayReplaceAwarder(job *record.Job) bool {
 	if !w.lacksAwarder(job) || w.AwarderSuccessor(job) != w.Self {
 		return false
 	}
-	if job.Lifecycle().Scheduled && !w.IsCaughtUp() {
+	if !w.IsCaughtUp() && w.outlivesAwarder(job) {
 		return false
 	}
 
@@ -41,13 +41,32 @@ func (w *World) lacksAwarder(job *record.Job) bool {
 
 	awarder := w.Node(job.Awarder.Node)
 	isLost := awarder.IsMember() && !awarder.Alive && awarder.PresenceAt(w.Now, awarderGrace) == Gone
-	return isLost && job.Lifecycle().Scheduled
+	return isLost && w.outlivesAwarder(job)
+}
+
+// outlivesAwarder reports whether an unreachable awarder of the job may be replaced. A schedule has to continue. In a job with one run,
+// only tasks that a user has restarted may be waiting, because an awarder that returns offers the others without syncing first.
+func (w *World) outlivesAwarder(job *record.Job) bool {
+	if job.Lifecycle().Scheduled {
+		return true
+	}
+
+	hasRerun := false
+	for slot := range w.DesiredSlots(job) {
+		task := w.AssignmentOf(job.Slot(slot))
+		hasStarted := task != nil && task.Accepted() && (task.State.Final() || !task.StartedAt.IsZero())
+		if !hasStarted && task.Reruns() == 0 {
+			return false
+		}
+		hasRerun = hasRerun || !hasStarted
+	}
+	return hasRerun
 }
 
 // AwarderSuccessor returns the live member that joined first, or "" if that is unknown or too many members are unreachable.
 //
-// A job with one run needs all members. A schedule continues without a minority of up to two, which is too small to record an award. The
-// old awarder then cannot start a task, and some live member has every award that it has made.
+// A job with one run needs all members. A schedule or a rerun continues without a minority of up to two, which is too small to record an
+// award. The old awarder then cannot start a task, and some live member has every award that it has made.
 func (w *World) AwarderSuccessor(job *record.Job) api.NodeID {
 	var oldest *Node
 	var members, unreachable int
@@ -72,7 +91,7 @@ func (w *World) AwarderSuccessor(job *record.Job) api.NodeID {
 	}
 
 	tolerated := 0
-	if job.Lifecycle().Scheduled {
+	if w.outlivesAwarder(job) {
 		tolerated = min(2, (members-1)/2)
 	}
 	if oldest == nil || unreachable > tolerated {

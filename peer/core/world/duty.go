@@ -26,7 +26,7 @@ func (w *World) Duty(key string, format int) Duty {
 // coordinator, so that node may act even with a stale view.
 func (w *World) JobDuty(job *record.Job) Duty {
 	lifecycle := job.Lifecycle()
-	if lifecycle.AtMostOnce && lifecycle.Scheduled && w.MayReplaceAwarder(job) {
+	if lifecycle.AtMostOnce && w.MayReplaceAwarder(job) && w.outlivesAwarder(job) {
 		return Duty{self: w.Self, ranks: []api.NodeID{w.Self}}
 	}
 	return Duty{self: w.Self, ranks: w.Ranks(job), stale: !w.IsCaughtUp() && !hasFixedAwarder(job)}

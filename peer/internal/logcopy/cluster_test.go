@@ -118,6 +118,32 @@ func TestMissingCopiesAreMadeLater(t *testing.T) {
 	})
 }
 
+// A node that had no space, or has lost a copy, gets it again without waiting for the hourly check.
+func TestRefusedAndLostCopiesAreReplaced(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 2}, func(t *testing.T, c *peertest.Cluster) {
+		printSlots(c)
+		c.Did(c.Nodes[0].Agent.Submit(t.Context(), peertest.Batch("sum", 1), api.WriteOptions{}))
+		c.Says("sum.0", func(task api.Task) bool { return task.State == api.Running })
+		owner := c.OwnerOf("sum.0")
+		other := c.Rest(owner)
+
+		obstacle := filepath.Join(other[0].DataDir, identity.LogCopies)
+		testkit.Write(t, obstacle, "")
+		c.Pass(time.Minute)
+		testkit.Must(t, os.Remove(obstacle))
+		c.Within(2*time.Minute, "the refused copy is made", peertest.Is(countOn(other, "sum"), 1))
+
+		// A reader finds the damage once the container is gone, and gets the other copy.
+		containers, err := owner.Engine.List(t.Context())
+		testkit.Must(t, err)
+		testkit.Must(t, owner.Engine.Remove(t.Context(), containers[0].ID))
+		damaged := copiesOn([]*peertest.Node{owner}, "sum")[0]
+		testkit.Write(t, damaged, "")
+		wantEachOnce(c, "sum", 1)
+		c.Within(10*time.Second, "the damaged copy is replaced", peertest.Is(countOn(c.Nodes, "sum"), 2))
+	})
+}
+
 // The task's node serves the whole of a long log. A copy serves its end, and says so if more is asked for.
 func TestLongOutput(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {

@@ -8,10 +8,10 @@
 // Each copy ranks the nodes by rendezvous hashing, with the task's own node first. A node that has a copy offers it to the best live nodes
 // until three have it, and a reader asks the nodes in the same order. No record says where the copies are.
 //
-// An offer names the other holders, so that the receiver need not offer the copy itself. When a holder dies or restarts, and once an hour,
-// a node forgets what it knew and offers the copy again. Such an offer carries data only if the receiver lacks the copy.
+// An offer names the other holders, so that the receiver need not offer the copy itself. When a holder dies, restarts or reports a loss,
+// and once an hour, a node forgets what it knew and offers the copy again. Such an offer carries data only if the receiver lacks the copy.
 //
-// Only one request is on its way to each node, with at most 64 KiB of data, so that gossip does not queue behind copies on a slow link.
+// Only one request is on its way to each node, and its size follows the link's speed, so that gossip does not queue behind copies.
 //
 // # Deletion
 //

@@ -17,9 +17,10 @@ import (
 )
 
 const (
-	maxWait     = time.Second // how long the report of a finished task waits for its copies
-	maxCaptures = 8           // how many logs are read at once
-	readTimeout = time.Minute // for reading one log
+	maxWait        = time.Second      // how long the report of a finished task waits for its copies
+	maxCaptures    = 8                // how many logs are read at once
+	recaptureDelay = 20 * time.Second // after a log could not be read, or no node had space for it
+	readTimeout    = time.Minute      // for reading one log
 )
 
 // A Keeper makes, spreads, serves and deletes the copies on one node.
@@ -32,11 +33,12 @@ type Keeper struct {
 
 	mu         sync.Mutex // guards the fields below, and all placements and targets
 	closed     bool
-	captured   map[ID]bool // this node's attempts whose logs have been read, or are being read
+	captured   map[ID]time.Time // this node's attempts whose logs have been read or are being read, and when they may be read again
 	placements map[ID]*placement
 	targets    map[api.NodeID]*target
 	incoming   map[ID]*incomingCopy
-	needsPlan  bool // some copy may lack holders that it could have
+	nextPlan   time.Time    // when some copy may get holders that it lacks; zero if none can
+	losers     []api.NodeID // the nodes that have lost copies since the last repair
 }
 
 // New returns the Keeper of a node, and registers its RPC handler.
@@ -46,7 +48,7 @@ func New(s *state.State) *Keeper {
 		store:      newStore(s.Config.Dir.File(identity.LogCopies)),
 		captures:   make(chan struct{}, maxCaptures),
 		wake:       make(chan struct{}, 1),
-		captured:   map[ID]bool{},
+		captured:   map[ID]time.Time{},
 		placements: map[ID]*placement{},
 		targets:    map[api.NodeID]*target{},
 		incoming:   map[ID]*incomingCopy{},
@@ -78,7 +80,7 @@ func (k *Keeper) beginCapture(container action.Container) <-chan struct{} {
 
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.captured[id] = true
+	k.captured[id] = time.Now().Add(recheckEvery)
 	k.spawn(func(ctx context.Context) {
 		defer close(done)
 		if err := k.capture(ctx, id, container); err != nil && ctx.Err() == nil {
@@ -86,7 +88,7 @@ func (k *Keeper) beginCapture(container action.Container) <-chan struct{} {
 
 			k.mu.Lock()
 			defer k.mu.Unlock()
-			delete(k.captured, id) // the next sweep tries again
+			k.captured[id] = time.Now().Add(recaptureDelay)
 		}
 	})
 	return done
@@ -126,10 +128,16 @@ func (k *Keeper) capture(ctx context.Context, id ID, container action.Container)
 	sent := k.placeNew(p)
 	select {
 	case <-sent:
-		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if p.unstored != nil && len(p.holders) == 0 {
+		return errNoSpace
+	}
+	return nil
 }
 
 // record returns the file with the end of a container's output.
@@ -188,9 +196,10 @@ func (k *Keeper) Read(id ID, o api.LogOptions, each func(api.LogLine) error) err
 	return err
 }
 
-// discard deletes a copy that cannot be read. Another holder offers it again within an hour.
+// discard deletes a copy that cannot be read.
 func (k *Keeper) discard(id ID, cause error) {
 	task := api.TaskID{Job: id.Job, Index: id.Slot, Epoch: id.Epoch}
 	k.state.Log.WithError(cause).WithField("task", task).Warn("deleting a damaged copy of a task's output")
 	k.store.remove(id)
+	k.announceLoss()
 }

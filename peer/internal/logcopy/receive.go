@@ -20,7 +20,13 @@ type incomingCopy struct {
 }
 
 // serveOffers stores the copies that another node sends.
-func (k *Keeper) serveOffers(_ context.Context, req rpc.LogCopiesRequest) (rpc.LogCopiesResponse, error) {
+func (k *Keeper) serveOffers(ctx context.Context, req rpc.LogCopiesRequest) (rpc.LogCopiesResponse, error) {
+	if req.HasLostCopies {
+		k.mu.Lock()
+		k.losers = append(k.losers, rpc.From(ctx))
+		k.mu.Unlock()
+	}
+
 	received := make([]int, len(req.Offers))
 	for i, offer := range req.Offers {
 		received[i] = k.receive(offer)
@@ -41,7 +47,7 @@ func (k *Keeper) receive(offer rpc.LogCopyOffer) int {
 
 	file := k.assemble(offer)
 	if len(file) < offer.Size {
-		if !k.store.fits(offer.Size) {
+		if !k.store.fits(offer.Size, offer.Finished) {
 			return rpc.LogCopyRefused
 		}
 		return len(file)
@@ -90,6 +96,6 @@ func (k *Keeper) noteHolders(offer rpc.LogCopyOffer) {
 	defer k.mu.Unlock()
 	k.placements[offer.ID] = &placement{id: offer.ID, info: fileInfo{size: offer.Size, finished: offer.Finished}, holders: others}
 	if len(others) < min(wantedHolders-1, len(alive)) || slices.ContainsFunc(others, isDown) {
-		k.needsPlan = true
+		k.planAt(time.Now())
 	}
 }

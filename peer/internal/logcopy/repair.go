@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/world"
+	"github.com/exitae337/orchestergo/peer/internal/rpc"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
@@ -40,7 +41,9 @@ func (k *Keeper) Run(ctx context.Context) error {
 		}
 		if w.Now.Sub(swept) >= sweepEvery {
 			swept = w.Now
-			k.store.trim()
+			if k.store.trim() {
+				k.announceLoss()
+			}
 			k.captureMissing(w)
 			if revision := k.state.Revisions.Of(""); revision != sweptRevision {
 				sweptRevision = revision
@@ -86,13 +89,24 @@ func bootsOf(w *world.World) map[api.NodeID]string {
 	return boots
 }
 
-// forgetAll forgets where the copies are, and which were made. The next repair and the next sweep find that out again.
+// forgetAll forgets where the copies are. The next repair finds that out again.
 func (k *Keeper) forgetAll() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	clear(k.captured)
+	maps.DeleteFunc(k.captured, func(_ ID, until time.Time) bool { return time.Now().After(until) })
 	maps.DeleteFunc(k.placements, func(_ ID, p *placement) bool { return p.pending == 0 })
-	k.needsPlan = true
+	k.planAt(time.Now())
+}
+
+// announceLoss tells the other nodes that this one has lost copies. A node that misses this notices it at its next recheck.
+func (k *Keeper) announceLoss() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, node := range k.state.AliveIDs() {
+		k.spawn(func(ctx context.Context) {
+			_, _ = rpc.OfferLogCopies.Call(ctx, k.state.RPC, node, rpc.LogCopiesRequest{HasLostCopies: true})
+		})
+	}
 }
 
 // captureMissing copies the output of this node's finished tasks that have no copy here, as after a failure of the engine or the disk.
@@ -120,7 +134,7 @@ func (k *Keeper) captureMissing(w *world.World) {
 func (k *Keeper) wasCaptured(id ID) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.captured[id]
+	return time.Now().Before(k.captured[id])
 }
 
 // deleteObsolete deletes the copies that nobody can ask for any more.
@@ -142,8 +156,12 @@ func (k *Keeper) deleteObsolete(w *world.World) {
 func (k *Keeper) repair(before, now map[api.NodeID]string) {
 	k.mu.Lock()
 	maps.DeleteFunc(k.incoming, func(_ ID, parts *incomingCopy) bool { return time.Since(parts.grownAt) > incomingTimeout })
-	isNeeded := k.needsPlan || !maps.Equal(before, now)
-	k.needsPlan = false
+	losers := k.losers
+	isNeeded := !k.nextPlan.IsZero() && time.Now().After(k.nextPlan) || len(losers) > 0 || !maps.Equal(before, now)
+	if isNeeded {
+		k.nextPlan = time.Time{}
+		k.losers = nil
+	}
 	k.mu.Unlock()
 	if !isNeeded {
 		return
@@ -152,7 +170,7 @@ func (k *Keeper) repair(before, now map[api.NodeID]string) {
 	mayHaveLost := func(node api.NodeID) bool {
 		boot, isPresent := now[node]
 		earlierBoot, wasPresent := before[node]
-		return !isPresent || wasPresent && boot != earlierBoot
+		return !isPresent || wasPresent && boot != earlierBoot || slices.Contains(losers, node)
 	}
 	stored := k.store.all()
 

@@ -13,9 +13,15 @@ import (
 )
 
 const (
-	maxOffers      = 64       // in one request
-	maxRequestData = 64 << 10 // bytes of copies in one request
-	failurePause   = 2 * time.Second
+	maxOffers    = 64 // in one request
+	failurePause = 2 * time.Second
+
+	// A request carries more bytes of copies while the node responds quickly, so that a slow link stays usable for gossip and logs.
+	minRequestData = 8 << 10
+	maxRequestData = 256 << 10
+	quickResponse  = 150 * time.Millisecond
+
+	firstRefusalPause = 15 * time.Second // until a copy is offered again to the nodes that have refused it; it doubles each time
 )
 
 // A placement is what this node knows about where one copy is.
@@ -27,6 +33,9 @@ type placement struct {
 	refusers []api.NodeID // the nodes that have no space for it
 	pending  int          // the number of unfinished transfers
 
+	retryAt      time.Time     // when the refusers may be asked again
+	refusalPause time.Duration // the last pause before that
+
 	sent     chan struct{} // for a new copy: closed when no transfer is left, and nil afterwards
 	unstored []byte        // the file of a new copy, if this node could not store it
 }
@@ -35,6 +44,7 @@ type placement struct {
 type transfer struct {
 	*placement
 	isWanted bool // the node is known or expected to lack the copy
+	chunk    int  // how many bytes the next offer carries
 	offset   int  // how many bytes the node has
 }
 
@@ -42,6 +52,7 @@ type transfer struct {
 type target struct {
 	fresh, repairs []*transfer // fresh copies go first, because reports wait for them
 	isSending      bool
+	budget         int       // how many bytes of copies a request may carry
 	pausedUntil    time.Time // after a failed request, other nodes get the copies
 }
 
@@ -65,6 +76,9 @@ func (k *Keeper) place(p *placement) {
 	}
 
 	if len(p.holders) < wanted {
+		if time.Now().After(p.retryAt) {
+			p.refusers = nil
+		}
 		for _, node := range Rank(p.id, k.state.AliveIDs()) {
 			isTried := slices.Contains(p.holders, node) || slices.Contains(p.refusers, node)
 			if len(p.holders) < wanted && !isTried {
@@ -73,9 +87,19 @@ func (k *Keeper) place(p *placement) {
 		}
 	}
 
+	if len(p.holders) < wanted && len(p.refusers) > 0 {
+		k.planAt(p.retryAt)
+	}
 	if p.pending == 0 && p.sent != nil {
 		close(p.sent)
 		p.sent = nil
+	}
+}
+
+// planAt makes sure that a repair looks at all copies no later than at the given time. The caller holds k.mu.
+func (k *Keeper) planAt(at time.Time) {
+	if k.nextPlan.IsZero() || at.Before(k.nextPlan) {
+		k.nextPlan = at
 	}
 }
 
@@ -83,11 +107,11 @@ func (k *Keeper) place(p *placement) {
 func (k *Keeper) offer(p *placement, node api.NodeID) {
 	to := k.targets[node]
 	if to == nil {
-		to = &target{}
+		to = &target{budget: minRequestData}
 		k.targets[node] = to
 	}
 	if time.Now().Before(to.pausedUntil) {
-		k.needsPlan = true
+		k.planAt(to.pausedUntil)
 		return
 	}
 
@@ -116,13 +140,31 @@ func (k *Keeper) sendQueued(ctx context.Context, node api.NodeID, to *target) {
 		for i, t := range transfers {
 			offers[i].Data = k.nextData(t)
 		}
+		began := time.Now()
 		resp, err := rpc.OfferLogCopies.Call(ctx, k.state.RPC, node, rpc.LogCopiesRequest{Offers: offers})
+		k.adaptBudget(to, offers, time.Since(began))
 		if err != nil || len(resp.Received) != len(offers) {
 			k.state.Log.WithError(err).WithField("to", node).Debug("cannot send copies of the output of tasks")
 			k.abandon(node, to, transfers)
 			continue
 		}
 		k.advance(node, to, transfers, offers, resp.Received)
+	}
+}
+
+// adaptBudget sets how much the next request to a node may carry, given the last one and how long it took.
+func (k *Keeper) adaptBudget(to *target, offers []rpc.LogCopyOffer, took time.Duration) {
+	sent := 0
+	for _, offer := range offers {
+		sent += len(offer.Data)
+	}
+
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if took > 2*quickResponse {
+		to.budget = max(to.budget/2, minRequestData)
+	} else if took < quickResponse {
+		to.budget = min(max(to.budget, 2*sent), maxRequestData)
 	}
 }
 
@@ -138,8 +180,11 @@ func (k *Keeper) nextOffers(to *target) (transfers []*transfer, offers []rpc.Log
 
 	data := 0
 	for _, t := range *queue {
-		data += t.nextSize()
-		if len(offers) == maxOffers || data > maxRequestData {
+		if t.isWanted {
+			t.chunk = min(t.info.size-t.offset, to.budget)
+		}
+		data += t.chunk
+		if len(offers) == maxOffers || data > to.budget {
 			break
 		}
 
@@ -156,21 +201,13 @@ func (k *Keeper) nextOffers(to *target) (transfers []*transfer, offers []rpc.Log
 	return transfers, offers
 }
 
-// nextSize returns how many bytes the next offer of a transfer carries.
-func (t *transfer) nextSize() int {
-	if !t.isWanted {
-		return 0
-	}
-	return min(t.info.size-t.offset, maxRequestData)
-}
-
 // nextData returns the bytes for the next offer of a transfer. It returns nil if the copy cannot be read.
 func (k *Keeper) nextData(t *transfer) []byte {
 	if !t.isWanted {
 		return nil
 	}
 	if t.unstored != nil {
-		return t.unstored[t.offset:][:t.nextSize()]
+		return t.unstored[t.offset:][:t.chunk]
 	}
 
 	file, err := os.Open(k.store.path(t.id))
@@ -182,7 +219,7 @@ func (k *Keeper) nextData(t *transfer) []byte {
 	}
 	defer file.Close()
 
-	data := make([]byte, t.nextSize())
+	data := make([]byte, t.chunk)
 	if _, err := file.ReadAt(data, int64(t.offset)); err != nil {
 		return nil
 	}
@@ -201,7 +238,7 @@ func (k *Keeper) advance(node api.NodeID, to *target, transfers []*transfer, off
 			t.pending--
 			k.place(t.placement)
 		case received[i] < 0 || received[i] > t.info.size || isUnreadable:
-			t.refusers = append(t.refusers, node)
+			t.noteRefusal(node)
 			k.cancel(t, node)
 		default:
 			t.isWanted = true
@@ -213,6 +250,15 @@ func (k *Keeper) advance(node api.NodeID, to *target, transfers []*transfer, off
 			}
 		}
 	}
+}
+
+// noteRefusal keeps the copy from being offered to the node for a while.
+func (p *placement) noteRefusal(node api.NodeID) {
+	if len(p.refusers) == 0 {
+		p.refusalPause = min(max(2*p.refusalPause, firstRefusalPause), recheckEvery)
+	}
+	p.refusers = append(p.refusers, node)
+	p.retryAt = time.Now().Add(p.refusalPause)
 }
 
 // abandon gives all copies for a node that has failed to respond to other nodes.

@@ -38,9 +38,10 @@ type store struct {
 	dir       string
 	freeSpace func() (int64, error)
 
-	mu    sync.Mutex
-	files map[ID]fileInfo // nil until the directory has been read
-	used  int64           // the disk space of the files
+	mu      sync.Mutex
+	files   map[ID]fileInfo // nil until the directory has been read
+	used    int64           // the disk space of the files
+	horizon time.Time       // when the task of the last evicted copy finished
 }
 
 // fileInfo describes a stored copy.
@@ -159,11 +160,18 @@ func (s *store) limit() (int64, error) {
 	return min(maxBytes, free/freeShare), err
 }
 
-// fits reports whether a copy of that size can be stored, if older copies are deleted for it.
-func (s *store) fits(size int) bool {
+// fits reports whether a copy is worth receiving. In a store that is nearly full, it has to be newer than those that were evicted.
+func (s *store) fits(size int, finished time.Time) bool {
+	s.lock()
+	defer s.mu.Unlock()
 	limit, err := s.limit()
-	return err == nil && fileInfo{size: size}.diskSpace() <= limit
+	needed := fileInfo{size: size}.diskSpace()
+	return err == nil && needed <= limit && (finished.After(s.horizon) || s.used+needed <= lowWater(limit))
 }
+
+// lowWater returns how much space the copies take after an eviction. It is below the limit, so that a full store is not sorted for each
+// new copy.
+func lowWater(limit int64) int64 { return limit - limit/10 }
 
 // put stores a copy, and deletes older ones if it needs their space.
 func (s *store) put(id ID, finished time.Time, file []byte) error {
@@ -192,28 +200,30 @@ func (s *store) put(id ID, finished time.Time, file []byte) error {
 	return err
 }
 
-// trim deletes the oldest copies if the disk has filled up.
-func (s *store) trim() {
+// trim deletes the oldest copies if the disk has filled up, and reports whether it did.
+func (s *store) trim() bool {
 	s.lock()
 	defer s.mu.Unlock()
+	before := len(s.files)
 	if limit, err := s.limit(); err == nil {
 		s.evict(limit, 0)
 	}
+	return len(s.files) < before
 }
 
-// evict deletes the oldest copies if all together exceed the limit. It frees a tenth of the limit more, so that a full store is not
-// sorted for each new copy, but leaves room for the given number of bytes.
+// evict deletes the oldest copies if all together exceed the limit. It leaves room for the given number of bytes.
 func (s *store) evict(limit, needed int64) {
 	if s.used <= limit {
 		return
 	}
 
-	goal := max(limit-limit/10, needed)
+	goal := max(lowWater(limit), needed)
 	byAge := func(a, b ID) int { return s.files[a].finished.Compare(s.files[b].finished) }
 	for _, id := range slices.SortedFunc(maps.Keys(s.files), byAge) {
 		if s.used <= goal {
 			return
 		}
+		s.horizon = s.files[id].finished
 		s.drop(id)
 	}
 }

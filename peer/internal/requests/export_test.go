@@ -30,6 +30,7 @@ func MergeLogs(sources [][]api.LogLine, silent []time.Time, now time.Time) (out 
 			continue
 		}
 		out = append(out, first.line)
+		m.noteShown(first)
 		i := slices.IndexFunc(sources, func(lines []api.LogLine) bool { return len(lines) > 0 && lines[0] == first.line })
 		sources[i] = sources[i][1:]
 		first.feed(sources[i])

@@ -78,6 +78,25 @@ func TestLogsOfAService(t *testing.T) {
 	})
 }
 
+func TestNotesAboutLogsThatNoNodeHas(t *testing.T) {
+	peertest.Test(t, peertest.Options{Nodes: 1, Driver: "docker"}, func(t *testing.T, c *peertest.Cluster) {
+		printEpochs(c, 0)
+		n := c.Nodes[0]
+		silent := peertest.Container("silent", "app:1", 1)
+		silent.Logging.Driver = "none"
+		c.Run(time.Minute, peertest.Container("web", "app:1", 1), silent)
+		wantCommand(c, n, "logs silent web --no-prefix", "a1 b1", 0, "the job's log driver is none")
+		wantCommand(c, n, "logs silent", "", 9, "the job's log driver is none")
+
+		for range 4 {
+			c.Did(n.Agent.Restart(t.Context(), "web", api.WriteOptions{}))
+			c.Pass(time.Minute)
+		}
+		wantCommand(c, n, "logs web.0 --grep a", "a2 a3 a4 a5", 0, "only the last 3 exited containers of a task): web.0@1")
+		wantCommand(c, n, "logs web.0 --since 70s", "a5 b5", 0, "")
+	})
+}
+
 func TestLogsOfARetriedBatchTask(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
 		printEpochs(c, 1)
@@ -181,5 +200,23 @@ func TestSplitTail(t *testing.T) {
 		if got := requests.SplitTail(tt.times, tt.tail); !slices.Equal(got, tt.want) {
 			t.Errorf("%s: got %v, want %v", name, got, tt.want)
 		}
+	}
+}
+
+func TestPiecesOfALongLineStayTogether(t *testing.T) {
+	piece := func(second int64, text string, partial bool) api.LogLine {
+		return api.LogLine{Time: time.Unix(second, 0), Line: text, Partial: partial}
+	}
+	merged, _ := requests.MergeLogs([][]api.LogLine{
+		{piece(1, "a", true), piece(3, "b", false), piece(5, "c", false)},
+		{piece(2, "x", true), piece(6, "y", false)},
+	}, nil, time.Now())
+
+	got := ""
+	for _, line := range merged {
+		got += line.Line
+	}
+	if want := "abxyc"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

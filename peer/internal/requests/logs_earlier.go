@@ -62,7 +62,12 @@ func (l *taskLogs) findEarlier(ctx context.Context, slots map[record.SlotKey]slo
 	}
 	calls.Wait()
 
-	return earlierLogs(s.View(), slots, current, listings, l.options.Since)
+	w := s.View()
+	earlier := earlierLogs(w, slots, current, listings, l.options.Since)
+	if deleted, found := deletedLog(w, slots, listings, l.options.Since); found && l.options.Tail < 0 {
+		earlier = append(earlier, deleted)
+	}
+	return earlier
 }
 
 // earlierLogs returns the earlier attempts at the slots that may have lines since the given time, except those in current. Listings has
@@ -126,6 +131,36 @@ func unreachableLogs(
 		}
 	}
 	return earlier
+}
+
+// deletedLog returns one of the recent attempts whose container has made way for later ones. One note is enough for all of them.
+func deletedLog(
+	w *world.World, slots map[record.SlotKey]slotPast, listings map[api.NodeID][]api.Container, since time.Time,
+) (_ logTask, found bool) {
+	type place struct {
+		slot record.SlotKey
+		node api.NodeID
+	}
+	kept := map[place][]uint64{} // the epochs of the containers
+	for node, containers := range listings {
+		for _, c := range containers {
+			at := place{record.SlotKey{Job: c.Job, Incarnation: c.Life, Slot: c.Index}, node}
+			kept[at] = append(kept[at], c.Epoch)
+		}
+	}
+
+	for key, past := range slots {
+		for _, a := range past.remembered {
+			epochs := kept[place{key, a.Node}]
+			isRecent := a.Until != nil && a.Until.After(since) && !hasExpired(w, *a.Until)
+			if isRecent && len(epochs) >= record.MaxExitedContainers && a.Epoch < slices.Min(epochs) {
+				t := earlierLog(w, key, a.Epoch, a.Node)
+				t.whyAbsent = api.Errorf(api.LogsMissing, "a node keeps only the last %d exited containers of a task", record.MaxExitedContainers)
+				return t, true
+			}
+		}
+	}
+	return logTask{}, false
 }
 
 // earlierLog returns an earlier attempt that is known only by its epoch, and is not alive.

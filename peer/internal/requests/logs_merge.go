@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -10,7 +11,10 @@ import (
 // A logMerge sorts the lines of several sources by time. It holds one line of each source. The
 // source reads one more, and then waits until its line is taken. So a slow reader or a fast writer
 // costs neither memory nor lines.
-type logMerge struct{ open []*logSource }
+type logMerge struct {
+	open    []*logSource
+	midLine *logSource // the source that has shown only a part of its last line, or nil
+}
 
 // logSource is one run of a task's program, whose lines come in order.
 type logSource struct {
@@ -34,6 +38,16 @@ type logSource struct {
 // then first is nil, and wait is how long that can take at most. If no source has a line, wait is
 // 0.
 func (m *logMerge) next(now time.Time) (first *logSource, wait time.Duration) {
+	// The pieces of a long line stay together, unless the rest is late.
+	if s := m.midLine; s != nil && slices.Contains(m.open, s) {
+		if s.full {
+			return s, 0
+		}
+		if wait := s.until.Sub(now); wait > 0 {
+			return nil, wait
+		}
+	}
+
 	for _, s := range m.open {
 		if s.full && (first == nil || s.line.Time.Before(first.line.Time)) {
 			first = s
@@ -52,4 +66,12 @@ func (m *logMerge) next(now time.Time) (first *logSource, wait time.Duration) {
 		return nil, wait
 	}
 	return first, 0
+}
+
+// noteShown records that the line of s has been passed on.
+func (m *logMerge) noteShown(s *logSource) {
+	m.midLine = nil
+	if s.line.Partial {
+		m.midLine = s
+	}
 }

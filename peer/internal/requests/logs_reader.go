@@ -165,6 +165,7 @@ func (r *logReader) takePending(ctx context.Context) error {
 func (r *logReader) show(s *logSource) error {
 	line := s.line
 	s.full = false
+	r.merge.noteShown(s)
 	if line.Fault == nil {
 		s.last = line.Time
 	}
@@ -172,7 +173,7 @@ func (r *logReader) show(s *logSource) error {
 	err := r.each(line)
 	// Wait for the next line if the source has it already. Otherwise the wait began when this line
 	// came, so that the waits for many silent sources run at the same time.
-	if s.read.Load() > s.received {
+	if s.read.Load() > s.received || line.Partial {
 		s.until = time.Now().Add(r.lag())
 	}
 	return err

@@ -34,6 +34,7 @@ type logTask struct {
 	name          string     // of that node
 	mayBeAnywhere bool       // its node is not known, or other nodes have copies
 	alive         bool       // a node that may have its log is alive
+	whyAbsent     *api.Error // why it is not alive, if no node has its log; otherwise its node is unreachable
 
 	spare    bool // it is not a current attempt, so it is no fault if its log is gone
 	excused  bool // its log is expected to be missing
@@ -190,7 +191,7 @@ func (l *taskLogs) lastLog(w *world.World, j *record.Job, k record.SlotKey) logT
 	// A service that exited days ago, or a migration among the other jobs of its project, must not fail every later request.
 	isAmongOthers := len(l.names) > 1 && j.Spec.Project() != ""
 	isExpired := t.hasEnded && hasExpired(w, a.FinishedAt)
-	t.excused = !j.KeepsLogs() || isExpired && (!t.isResult || isAmongOthers)
+	t.excused = t.whyAbsent != nil || isExpired && (!t.isResult || isAmongOthers)
 	return t
 }
 
@@ -271,6 +272,10 @@ func assignmentLog(w *world.World, j *record.Job, k record.SlotKey, a *record.As
 		t.run = runOf(t.node, a.ContainerID, a.StartedAt)
 		t.log = logOf(t.node, a.ContainerID)
 		t.started = a.StartedAt
+	}
+	if !record.KeepsLogs(j.SpecOfTask(a)) {
+		t.alive = false
+		t.whyAbsent = api.Errorf(api.LogsMissing, "the job's log driver is none")
 	}
 	return t
 }

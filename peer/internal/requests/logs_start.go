@@ -187,7 +187,7 @@ func (r *logReader) start(t logTask, o api.LogOptions) error {
 	}
 	if !t.alive {
 		s.away = true
-		return r.fault(t, unreachable())
+		return r.fault(t, cmp.Or(t.whyAbsent, unreachable()))
 	}
 
 	if len(r.queue) >= maxSources {

@@ -341,7 +341,7 @@ func TestClusterLogsOfACrashingTask(t *testing.T) {
 }
 
 // After a job has gone back, its logs still have what the version that failed wrote, and its history says which one that
-// was. A node that has started since knows both too. A search finds the lines also after the next change.
+// was. A node that has started since knows both too. The lines remain after the next change.
 func TestClusterRemembersAFailedVersion(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
 		c.Play(func(s runtime.Spec) fake.Behaviour {
@@ -381,7 +381,7 @@ func TestClusterRemembersAFailedVersion(t *testing.T) {
 		web.Env["X"] = "mended"
 		c.Did(c.Nodes[0].Agent.Put(t.Context(), web, api.WriteOptions{}))
 		c.Pass(time.Minute)
-		wantLines(c.Nodes[0], api.LogOptions{Tail: 100}, "fine")
+		wantLines(c.Nodes[0], api.LogOptions{Tail: 100}, "fine", "panic")
 		wantLines(c.Nodes[0], api.LogOptions{Tail: 100, Grep: "pan"}, "panic")
 	})
 }

@@ -64,11 +64,11 @@ func TestClusterEarlierRuns(t *testing.T) {
 			})
 			c.Pass(time.Minute)
 			for _, n := range c.Nodes {
-				if lines, faults, err := readLogs(c, n, api.LogOptions{Tail: -1}, "import"); len(lines) != 2*runs ||
+				if lines, faults, err := readLogs(c, n, api.LogOptions{Tail: -1, Grep: "import"}, "import"); len(lines) != 2*runs ||
 					len(faults) > 0 || err != nil {
 					t.Errorf("%s has the lines %q, %q, %v; want two of each of %d runs", n.Name, lines, faults, err, runs)
 				}
-				if lines, _, err := readLogs(c, n, api.LogOptions{Tail: -1}, "import.1"); len(lines) != runs || err != nil {
+				if lines, _, err := readLogs(c, n, api.LogOptions{Tail: -1, Grep: "import"}, "import.1"); len(lines) != runs || err != nil {
 					t.Errorf("%s has the lines %q of one task, %v; want %d", n.Name, lines, err, runs)
 				}
 			}

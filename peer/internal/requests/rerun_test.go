@@ -14,19 +14,21 @@ func TestRestartOfABatchTask(t *testing.T) {
 	isFailed := func(task api.Task) bool { return task.State == api.Failed }
 	isRunning := func(task api.Task) bool { return task.State == api.Running }
 	for name, tt := range map[string]struct {
-		nodes     int
-		once      bool
-		failures  uint64
-		before    func(api.Task) bool
-		losesNode bool
+		nodes        int
+		once         bool
+		failures     uint64
+		before       func(api.Task) bool
+		losesNode    bool
+		losesAwarder bool
 	}{
-		"complete":                       {nodes: 3, before: isComplete},
-		"complete, on a lost node":       {nodes: 4, before: isComplete, losesNode: true},
-		"running":                        {nodes: 3, before: isRunning},
-		"at most once, on the only node": {nodes: 1, once: true, before: isComplete},
-		"at most once, failed":           {nodes: 3, once: true, failures: 1, before: isFailed},
-		"at most once, running":          {nodes: 3, once: true, before: isRunning},
-		"at most once, lost":             {nodes: 5, once: true, before: isRunning, losesNode: true},
+		"complete":                          {nodes: 3, before: isComplete},
+		"complete, on a lost node":          {nodes: 4, before: isComplete, losesNode: true},
+		"running":                           {nodes: 3, before: isRunning},
+		"at most once, on the only node":    {nodes: 1, once: true, before: isComplete},
+		"at most once, failed":              {nodes: 3, once: true, failures: 1, before: isFailed},
+		"at most once, running":             {nodes: 3, once: true, before: isRunning},
+		"at most once, lost":                {nodes: 5, once: true, before: isRunning, losesNode: true},
+		"at most once, without its awarder": {nodes: 5, once: true, before: isComplete, losesAwarder: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			peertest.Test(t, peertest.Options{Nodes: tt.nodes}, func(t *testing.T, c *peertest.Cluster) {
@@ -43,7 +45,10 @@ func TestRestartOfABatchTask(t *testing.T) {
 				c.Did(asked.Agent.Submit(t.Context(), job, api.WriteOptions{}))
 				c.Within(time.Minute, "the task is ready for its restart", peertest.TaskIs(c.Nodes, "sum.1", tt.before))
 				owner := c.OwnerOf("sum.1")
-				if tt.losesNode {
+				if tt.losesAwarder {
+					owner, asked = asked, c.Nodes[3]
+				}
+				if tt.losesNode || tt.losesAwarder {
 					c.Crash(owner)
 					c.Pass(time.Minute)
 				}
@@ -53,7 +58,7 @@ func TestRestartOfABatchTask(t *testing.T) {
 				wantCommand(c, asked, "restart sum.1", "sum.1", 0, "")
 
 				// The record of a node that returns does not undo the restarts.
-				if tt.losesNode {
+				if tt.losesNode || tt.losesAwarder {
 					owner.Start()
 				}
 				c.Pass(time.Minute)

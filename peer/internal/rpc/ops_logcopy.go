@@ -21,6 +21,8 @@ type LogCopyID struct {
 // LogCopiesRequest is the request of [OfferLogCopies].
 type LogCopiesRequest struct {
 	Offers []LogCopyOffer `json:"offers"`
+	// HasLostCopies asks for the copies again that the caller is believed to have.
+	HasLostCopies bool `json:"lost,omitempty"`
 }
 
 // A LogCopyOffer describes one copy. Without Data, it only asks how much of the copy the node has.
