@@ -86,3 +86,36 @@ func TestLogsOfATerminal(t *testing.T) {
 		t.Errorf("the lines of stderr are %.80q, want none", got)
 	}
 }
+
+// A log counts as rotated only when lines are gone, however many files it has.
+func TestHasRotatedLog(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		name, driver, files string
+		lines               int // of 6,000 bytes, so that a file has two
+		want                bool
+	}{
+		{"one file with room", "json-file", "1", 1, false},
+		{"first of three files", "json-file", "3", 1, false},
+		{"all of three files", "json-file", "3", 5, false},
+		{"more than three files", "json-file", "3", 12, true},
+		{"local with room", "local", "3", 1, false},
+		{"local without room", "local", "3", 12, true},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			r := newRig(t)
+			steps := slices.Repeat([]string{"long", "6000"}, tc.lines)
+			spec := r.spec("web", append(steps, "exit", "0")...)
+			spec.Options.Logging = api.Logging{Driver: tc.driver, Options: map[string]string{"max-size": "10k", "max-file": tc.files}}
+			c := r.run(t, spec)
+
+			kept := drivertest.Texts(t, r, c.ID, api.LogOptions{Tail: -1})
+			if lost := len(kept) < tc.lines; lost != tc.want {
+				t.Fatalf("the engine has %d of %d lines, want lost lines: %t", len(kept), tc.lines, tc.want)
+			}
+			if got := r.HasRotatedLog(t.Context(), c.ID); got != tc.want {
+				t.Errorf("HasRotatedLog = %t, want %t", got, tc.want)
+			}
+		})
+	}
+}

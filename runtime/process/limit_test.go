@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -257,5 +258,18 @@ func TestWatchLimitsLogs(t *testing.T) {
 	if got := drivertest.Logs(t, d, id, api.LogOptions{Tail: 1}); len(got) != 1 || got[0].Line != "last" ||
 		!got[0].Time.Equal(before[0].Time) {
 		t.Errorf("the last line is %+v, want %+v", got, before)
+	}
+}
+
+// A reader that falls behind the limit must not return the rest as if it were the whole log.
+func TestReadWhileOutputIsDropped(t *testing.T) {
+	d, id, dir := exited(t)
+	needHoles(t, d, id, dir)
+	write(t, filepath.Join(dir, "stdout.log"), numbered(0, 100_000))
+
+	cut := sync.OnceValue(func() error { return d.CutLogs(id, most, keep) })
+	err := d.Logs(t.Context(), id, api.LogOptions{Tail: -1}, func(api.LogLine) error { return cut() })
+	if got := api.CodeOf(err); got != api.LogsMissing {
+		t.Errorf("Logs: %v with code %q, want %q", err, got, api.LogsMissing)
 	}
 }
