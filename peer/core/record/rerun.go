@@ -41,6 +41,7 @@ func (a *Assignment) Rerun(now time.Time) *Assignment {
 	next := &Assignment{
 		State:      api.Stopped,
 		Declined:   true,
+		Auctioneer: a.Auctioneer,
 		Hash:       a.Hash,
 		RerunAfter: a.RunEpoch(),
 		FinishedAt: now,

@@ -1,6 +1,7 @@
 package requests_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -54,7 +55,11 @@ func TestRestartOfABatchTask(t *testing.T) {
 				}
 
 				wantCommand(c, asked, "restart sum.1", "sum.1", 0, "")
-				wantCommand(c, asked, "logs sum.1", "a2 b2", 0, "")
+				second := uint64(2)
+				if tt.losesAwarder {
+					second += 1000 // a new awarder skips the numbers that the old one may have used
+				}
+				wantCommand(c, asked, "logs sum.1", fmt.Sprintf("a%d b%[1]d", second), 0, "")
 				wantCommand(c, asked, "restart sum.1", "sum.1", 0, "")
 
 				// The record of a node that returns does not undo the restarts.
@@ -62,7 +67,7 @@ func TestRestartOfABatchTask(t *testing.T) {
 					owner.Start()
 				}
 				c.Pass(time.Minute)
-				c.Says("sum.1", func(task api.Task) bool { return isComplete(task) && task.Epoch == 3 })
+				c.Says("sum.1", func(task api.Task) bool { return isComplete(task) && task.Epoch == second+1 })
 				c.Says("sum.0", func(task api.Task) bool { return task.Epoch == 1 })
 			})
 		})

@@ -46,8 +46,9 @@ func TestLogsOfAJob(t *testing.T) {
 			"it is pending"), line("web.0", "three"))
 	got := clitest.Orch(f, "logs", "web")
 	got.Want(t, exit.Done).WantOut(t, "web.0 | one\nweb.10 | two\nweb.0  | three\n")
-	got.WantErr(t, "n2: no logs (node unreachable): web.1\nn1: no more logs (node unreachable): web.10\nweb.2: no logs (it is pending)\n")
-	if asked.Tail != 100 || !slices.Equal(*names, []string{"web"}) {
+	got.WantErr(t, "n2: no logs (node unreachable): web.1\nn1: logs are missing (node unreachable): web.10\n"+
+		"web.2: no logs (it is pending)\n")
+	if asked.Tail != -1 || !slices.Equal(*names, []string{"web"}) {
 		t.Errorf("asked for %v with %+v", *names, *asked)
 	}
 	got = clitest.Orch(f, "logs", "--no-prefix", "web.0", "db")
@@ -81,7 +82,7 @@ func TestLogsOfOneTask(t *testing.T) {
 func TestLogsWithAText(t *testing.T) {
 	f, _, asked := writes(nil, line("web.0", "an ERROR"))
 	got := clitest.Orch(f, "logs", "--grep", "an err", "web.0")
-	if got.Code != 0 || got.Out != "an ERROR\n" || got.Err != "" || asked.Grep != "an err" || asked.Tail != 100 {
+	if got.Code != 0 || got.Out != "an ERROR\n" || got.Err != "" || asked.Grep != "an err" || asked.Tail != -1 {
 		t.Errorf("got %s, asked with %+v", got.Text(), *asked)
 	}
 	f, _, _ = writes(nil)
@@ -96,7 +97,7 @@ func TestLogsThatCannotBeRead(t *testing.T) {
 		code int
 		says string
 	}{
-		{api.Errorf(api.NodeUnreachable, "node unreachable"), "logs web.0", exit.Error, "cannot read logs of web.0: node unreachable"},
+		{api.Errorf(api.NodeUnreachable, "node unreachable"), "logs web.0", exit.Incomplete, "cannot read logs of web.0: node unreachable"},
 		{api.Errorf(api.JobNotFound, "no job is named nosuch"), "logs nosuch db", exit.NotFound, "cannot read logs of nosuch, db: no job"},
 		{nil, "logs", exit.Usage, "missing job or task"},
 		{nil, "logs web. db", exit.Usage, "invalid job or task name"},
@@ -112,7 +113,8 @@ func TestLogsThatCannotBeRead(t *testing.T) {
 func TestFollowedLogsEndWithCtrlC(t *testing.T) {
 	f, _, asked := writes(nil, line("web.0", "one"))
 	got := clitest.InTime(t, f, clitest.Setup{Interrupt: 10 * time.Millisecond, Args: []string{"logs", "-f", "web"}})
-	if got.Out != "web.0 | one\n" || got.Err != "" || got.Code != exit.Interrupted || !asked.Follow {
+	const note = "following from the last 100 lines of each log; for all lines, add -n all\n"
+	if got.Out != "web.0 | one\n" || got.Err != note || got.Code != exit.Interrupted || !asked.Follow || asked.Tail != 100 {
 		t.Errorf("got %s, asked with %+v", got.Text(), *asked)
 	}
 }

@@ -18,6 +18,8 @@ func TestRun(t *testing.T) {
 		"needs 64GiB; the best is home with 28GiB free of 31.2GiB (never fits on any node here)")
 	starting, running := clitest.Task(0, api.Starting, "home"), clitest.Task(0, api.Running, "home")
 	crashed := clitest.Because(clitest.Task(0, api.Failed, "home"), "exit code 1")
+	unstarted := clitest.Because(clitest.Task(0, api.Failed, "home"), "no such command")
+	unstarted.StartedAt = nil
 	again := clitest.Because(clitest.Task(0, api.Pending, ""), "attempt @1 failed: exit code 1")
 	again.Failures = 1
 	done := clitest.Task(0, api.Complete, "home")
@@ -50,7 +52,7 @@ func TestRun(t *testing.T) {
 		"run-batch": {"run --name web --type batch nginx", [][]api.Task{one(starting), one(running), one(running), one(done)},
 			3, [2]time.Duration{0, time.Second}},
 		"run-batch-fail": {"run --name web --type batch -n 2 nginx",
-			[][]api.Task{one(crashed, clitest.Task(1, api.Running, "vps1")), one(crashed, clitest.Task(1, api.Complete, "vps1"))},
+			[][]api.Task{one(unstarted, clitest.Task(1, api.Running, "vps1")), one(unstarted, clitest.Task(1, api.Complete, "vps1"))},
 			3, [2]time.Duration{0, time.Second}},
 		"run-not-safe": {"run --name web --stable 0 nginx", [][]api.Task{one(running)}, 1, [2]time.Duration{0, time.Second}},
 		"run-detach":   {"run -d --name web nginx", nil, 3, [2]time.Duration{0, 0}},

@@ -16,6 +16,9 @@ func TestATaskIsTriedElsewhere(t *testing.T) {
 	attempt := func(state api.TaskState, node string, failures int) []api.Task {
 		one := clitest.Because(clitest.Task(0, state, node), "cannot start here")
 		one.TemplateHash, one.Failures = "new", failures
+		if state == api.Failed {
+			one.StartedAt = nil
+		}
 		return []api.Task{one}
 	}
 	first := [][]api.Task{attempt(api.Failed, "n1", 1), attempt(api.Failed, "n1", 1), attempt(api.Pending, "", 1),
