@@ -98,10 +98,47 @@ func TestSharedAnonymousVolumeIsRenewedOnlyForAll(t *testing.T) {
 		r.WantStarts(since, 0, "refused commands")
 
 		renewal := r.must(compose + "up -dV")
-		r.wantRestored(renewal, "old")
 		if got, want := r.rowsOf("shop-web"), "/code="; got != want {
 			t.Errorf("web has %q, want %q", got, want)
 		}
+
+		r.must(restoreLine.FindStringSubmatch(renewal.Err)[2] + " --yes")
+		r.Pass(time.Minute)
+		if got, want := r.rowsOf("shop-web"), "/code=old"; got != want {
+			t.Errorf("after the restore, web has %q, want %q", got, want)
+		}
+	})
+}
+
+func TestRenewalSaysWhatItDoes(t *testing.T) {
+	const file = "\nservices: {db: {image: 'db:%d', volumes: [/m]}}"
+	const restore = "A rollback does not bring back the old anonymous volumes. To restore them: orch volume restore shop-db_m@"
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.useOnlyFirstNode()
+		r.Script(fake.Behaviour{Kept: []string{"/image"}})
+		r.must(composeIn(t, fmt.Sprintf(file, 1)) + "up -d")
+		compose := composeIn(t, fmt.Sprintf(file, 2))
+		r.must(compose + "up -d")
+		r.write(0, "shop-db_m", "old")
+
+		changed := composeIn(t, fmt.Sprintf(file, 3))
+		r.run(changed+"up -dV --pull never").Want(t, exit.Error, "nothing was changed", "no node has the image db:3")
+		r.wantDeleted(0)
+
+		for _, tt := range []struct{ line, want, unwanted string }{
+			{compose + "--dry-run up -dV", "replace anonymous volume", "keeps its"},
+			{compose + "up -dV", "shop is running release 3\n", "orch rollback"},
+			{"history -p shop", "same as 2", "rollback to"},
+		} {
+			result := r.must(tt.line)
+			if got := result.Out + result.Err; !strings.Contains(got, tt.want) || strings.Contains(got, tt.unwanted) {
+				t.Errorf("orch %s: got\n%swant %q, and not %q", tt.line, got, tt.want, tt.unwanted)
+			}
+		}
+
+		r.write(0, "shop-db_m", "new")
+		r.Script(fake.Behaviour{Ends: true, RunFor: time.Second / 2, ExitCode: 1})
+		r.run(changed+"up -dV").Want(t, exit.Failed, "To undo: orch rollback", restore)
 	})
 }
 
@@ -157,6 +194,33 @@ services:
 
 		r.run(compose+"up --wait --no-recreate db").Want(t, exit.Failed, "is unhealthy on n0: no answer")
 	})
+}
+
+func TestStartWaitFailsDuringAnUnhealthyUpdate(t *testing.T) {
+	const file = "\nservices: {db: {image: 'db:%d', volumes: [/m], healthcheck: {test: 'false'}}}"
+	for _, before := range []string{"ps", "stop"} {
+		t.Run(before, func(t *testing.T) {
+			withVolumes(t, func(t *testing.T, r *volumeRig) {
+				r.useOnlyFirstNode()
+				r.Script(fake.Behaviour{HealthyAfter: time.Second})
+				r.must(composeIn(t, fmt.Sprintf(file, 1)) + "up --wait")
+
+				compose := composeIn(t, fmt.Sprintf(file, 2))
+				r.Script(fake.Behaviour{HealthyAfter: time.Hour})
+				r.run(compose+"up --wait --wait-timeout 3").Want(t, exit.Waiting)
+				r.must(compose + before)
+				time.AfterFunc(5*time.Second, func() {
+					r.Nodes[0].Engine.SetHealth(r.firstTaskOf("shop-db").ContainerID, runtime.Unhealthy, "no answer")
+				})
+
+				since := r.Now()
+				r.run(compose+"start --wait").Want(t, exit.Failed, "is unhealthy on n0: no answer")
+				if took := r.Now().Sub(since); took > 10*time.Second {
+					t.Errorf("start failed after %s, want at most 10s", took)
+				}
+			})
+		})
+	}
 }
 
 func TestDeployPrintsTheNextRun(t *testing.T) {

@@ -78,6 +78,8 @@ func (p part) confinement() {
 	for i, option := range p.SecurityOpt {
 		if gain, known := api.ParseSecurityOpt(option); known {
 			p.job.NewPrivileges = gain
+		} else if IsSecurityProfile(option) {
+			p.refuse(p.at("security_opt", fmt.Sprint(i)), RefusedProfile)
 		} else {
 			p.warn(p.at("security_opt", fmt.Sprint(i)), "%s", SecurityOptWarning(option, "privileged: true"))
 		}

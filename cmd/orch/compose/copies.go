@@ -2,6 +2,7 @@ package compose
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -21,6 +22,9 @@ type LocalFile struct {
 	Source string // its path on this machine
 	Target string // its path in the container
 
+	// PassesPermissions is true for a config or secret whose owner and mode come from its file, because the service sets none.
+	PassesPermissions bool
+
 	secret string // its name in the cluster; "" for a bind mount
 }
 
@@ -36,19 +40,22 @@ func (p *Project) LocalFiles(service string) (files []LocalFile) {
 		}
 	}
 
-	add := func(dir, target string, object types.FileObjectConfig) {
+	add := func(dir string, ref types.FileReferenceConfig, object types.FileObjectConfig) {
+		target := cmp.Or(ref.Target, ref.Source)
 		if !path.IsAbs(target) {
 			target = path.Join(dir, target)
 		}
 		if object.File != "" {
-			files = append(files, LocalFile{Source: object.File, Target: path.Clean(target), secret: object.Name})
+			setsNone := ref.UID == "" && ref.GID == "" && ref.Mode == nil
+			f := LocalFile{Source: object.File, Target: path.Clean(target), PassesPermissions: setsNone, secret: object.Name}
+			files = append(files, f)
 		}
 	}
 	for _, ref := range s.Secrets {
-		add("/run/secrets", cmp.Or(ref.Target, ref.Source), types.FileObjectConfig(p.Secrets[ref.Source]))
+		add("/run/secrets", types.FileReferenceConfig(ref), types.FileObjectConfig(p.Secrets[ref.Source]))
 	}
 	for _, ref := range s.Configs {
-		add("/", cmp.Or(ref.Target, ref.Source), types.FileObjectConfig(p.Configs[ref.Source]))
+		add("/", types.FileReferenceConfig(ref), types.FileObjectConfig(p.Configs[ref.Source]))
 	}
 	return files
 }
@@ -89,6 +96,45 @@ func (p *Project) CopyIn(job api.Job, f LocalFile) (c FileCopy, found bool) {
 	return c, c.Image != "" || len(c.Configs) > 0
 }
 
+// UnmatchedCopies returns the paths in the container at which the job has a copy that the named service no longer mounts there.
+func (p *Project) UnmatchedCopies(job api.Job, service string) (paths []string) {
+	for _, f := range p.LocalFiles(service) {
+		if c, found := p.CopyIn(job, f); found {
+			ReplaceCopy(&job, f, c, FileCopy{})
+		}
+	}
+
+	for _, v := range job.Volumes {
+		if v.OfImage() && strings.HasPrefix(v.Source, api.FilesImage) {
+			paths = append(paths, v.Target)
+		}
+	}
+	for _, config := range job.Secrets {
+		if strings.HasPrefix(config.Secret, p.Name+"_") && !p.declaresWithoutFile(config.Secret) {
+			paths = append(paths, config.Path)
+		}
+	}
+	return paths
+}
+
+// declaresWithoutFile reports whether the config or secret with that name in the cluster is external, inline or from a variable.
+func (p *Project) declaresWithoutFile(name string) bool {
+	for _, s := range p.Secrets {
+		if s.Name == name {
+			return s.File == ""
+		}
+	}
+	for _, c := range p.Configs {
+		if c.Name == name {
+			return c.File == ""
+		}
+	}
+	return false
+}
+
+// ErrNowWritable means that a deployed copy cannot be renewed, because its original may hold data by now.
+var ErrNowWritable = errors.New("the Compose file now mounts it without :ro")
+
 // CurrentCopy returns the copy of f's current content that would replace the deployed one. The caller must set the versions of its configs.
 func (p *Project) CurrentCopy(f LocalFile, deployed FileCopy) (c FileCopy, _ error) {
 	file, err := os.Open(f.Source)
@@ -98,10 +144,13 @@ func (p *Project) CurrentCopy(f LocalFile, deployed FileCopy) (c FileCopy, _ err
 	file.Close()
 
 	if f.secret != "" {
-		for range deployed.Configs {
+		for _, config := range deployed.Configs {
+			if current := p.permissions[f.Source]; f.PassesPermissions {
+				config.UID, config.GID, config.Mode = current.UID, current.GID, current.Mode
+			}
+			c.Configs = append(c.Configs, config)
 			c.Values = append(c.Values, Value{Name: f.secret, File: f.Source})
 		}
-		c.Configs = slices.Clone(deployed.Configs)
 		return c, nil
 	}
 
@@ -111,6 +160,9 @@ func (p *Project) CurrentCopy(f LocalFile, deployed FileCopy) (c FileCopy, _ err
 	h, ok := p.distributed[mountUse{m, readOnly}]
 	if !ok {
 		h, ok = p.distributionOf(m, readOnly, belongsToProject)
+	}
+	if !ok && p.written(f.Source) {
+		return c, ErrNowWritable
 	}
 	if !ok {
 		return c, fmt.Errorf("%s can no longer be copied", f.Name())

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/compose-spec/compose-go/v2/loader"
@@ -13,14 +14,19 @@ const maxExpansion = 4 * maxFile
 
 var errExpansion = fmt.Errorf("the variables expand to more than the limit of %d MiB", maxExpansion>>20)
 
-// An expansion counts the bytes that replace variables.
-type expansion struct{ bytes int }
+// An expansion counts the bytes that replace variables, and notes the use of a garbled one.
+type expansion struct {
+	bytes      int
+	garbled    map[string]error // for each garbled variable of .env, the error for its use
+	garbledUse error            // the first of those errors that applies
+}
 
 // count returns a lookup that counts the values of the given one. Beyond the limit all values are empty, since a lookup cannot fail.
 func (e *expansion) count(lookup func(string) (string, bool)) func(string) (string, bool) {
 	return func(name string) (string, bool) {
 		value, ok := lookup(name)
 		e.bytes += len(value)
+		e.garbledUse = cmp.Or(e.garbledUse, e.garbled[name])
 		if e.err() != nil {
 			return "", true
 		}

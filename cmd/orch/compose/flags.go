@@ -15,6 +15,7 @@ import (
 // What orch says of values that it refuses or ignores.
 const (
 	RefusedLogDriver   = "not supported: expected json-file, local or none; configure other drivers in each node's Docker engine"
+	RefusedProfile     = "not supported: tasks use the default seccomp and AppArmor profiles of Docker; remove the option"
 	ignoredSecurityOpt = "ignored: the task keeps the default security settings, which may block some operations"
 )
 
@@ -96,6 +97,16 @@ func SplitDevices(all []api.Device) (paths []api.Device, gpus api.GPUs, err erro
 		}
 	}
 	return paths, gpus, nil
+}
+
+// IsSecurityProfile reports whether a security option names a seccomp or AppArmor profile other than Docker's default. Without that
+// profile, a task could do more than the user has allowed.
+func IsSecurityProfile(option string) bool {
+	switch option = strings.Replace(option, "=", ":", 1); option {
+	case "seccomp:unconfined", "seccomp:builtin", "apparmor:unconfined", "apparmor:docker-default":
+		return false
+	}
+	return strings.HasPrefix(option, "seccomp:") || strings.HasPrefix(option, "apparmor:")
 }
 
 // SecurityOptWarning returns the warning for an ignored security option. Privileged is how the user would ask for a privileged task.

@@ -259,7 +259,8 @@ var keys = []key{
 	honoured("services.cap_add", "the node must allow most of them: `orch start --allow`").
 		sets(func(p part) { p.job.CapAdd = p.CapAdd }),
 	honoured("services.cap_drop", "").sets(func(p part) { p.job.CapDrop = p.CapDrop }),
-	honoured("services.security_opt", "`no-new-privileges:false` lets programs such as `sudo` gain privileges; others are ignored").
+	honoured("services.security_opt", "`no-new-privileges:false` lets programs such as `sudo` gain privileges; "+
+		"a seccomp or AppArmor profile is refused, and others are ignored").
 		because("common files, such as that of Supabase, have options that most hosts do not need"),
 	honoured("services.privileged", "the node must allow it: `orch start --allow`").
 		sets(func(p part) { p.job.Privileged = p.Privileged }),

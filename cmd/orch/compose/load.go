@@ -67,7 +67,10 @@ type Project struct {
 var libraryMu sync.Mutex
 
 func newProject() *Project {
-	return &Project{derived: map[string]derivation{}, manualJobs: types.Services{}, others: map[string]bool{}}
+	return &Project{
+		derived: map[string]derivation{}, manualJobs: types.Services{}, others: map[string]bool{},
+		expansion: expansion{garbled: map[string]error{}},
+	}
 }
 
 // Load reads the files as docker compose does. Its errors are for the user.
@@ -99,6 +102,10 @@ func Load(ctx context.Context, s Source) (*Project, error) {
 		p.restoreNames(o.ConfigPaths)
 		err = p.resolve(ctx, s)
 	}
+	if err := p.checkGarbled(o.ConfigPaths); err != nil {
+		return nil, err
+	}
+
 	var hint error
 	if dir, dirErr := o.GetWorkingDir(); dirErr == nil && len(s.EnvFiles) == 0 {
 		hint = p.missingEnv(filepath.Join(dir, ".env"), err)

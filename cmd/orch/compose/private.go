@@ -90,7 +90,8 @@ func asConfigs(m bindMount) (files []config, ok bool) {
 			return err
 		}
 		rel, err := filepath.Rel(root, name)
-		files = append(files, config{name, path.Join(m.target, filepath.ToSlash(rel)), fileOf(info)})
+		source := filepath.Join(m.source, rel) // links stay unresolved, because the config is named after its path from the project
+		files = append(files, config{source, path.Join(m.target, filepath.ToSlash(rel)), fileOf(info)})
 		within := target == root || strings.HasPrefix(target, root+"/")
 		fitsSecret := info.Mode().IsRegular() && info.Size() <= api.MaxSecretSize
 		if !within || !fitsSecret || len(files) > maxPrivateFiles || strings.Contains(rel, ":") {

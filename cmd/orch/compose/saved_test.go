@@ -141,6 +141,31 @@ func TestErrorsInVariablesHideValues(t *testing.T) {
 	}
 }
 
+func TestGarbledVariableOfDotEnvIsRefusedOnlyIfUsed(t *testing.T) {
+	const web = "services:\n  web: {image: x, %s}\n"
+	for content, want := range map[string]bool{
+		fmt.Sprintf(web, "user: $A"):                                          false,
+		fmt.Sprintf(web, "user: $SHELLS, environment: [SHELLS]"):              false,
+		fmt.Sprintf(web, "user: $Z"):                                          true,
+		fmt.Sprintf(web, "environment: [Z]"):                                  true,
+		fmt.Sprintf(web, "build: {args: {Z: }}"):                              true,
+		fmt.Sprintf(web, "env_file: bare.env"):                                true,
+		fmt.Sprintf(web, "label_file: refers.env"):                            true,
+		fmt.Sprintf(web, "secrets: [s]") + "secrets: {s: {environment: Z}}\n": true,
+		fmt.Sprintf(web, "extends: {file: bare.yaml, service: web}"):          true,
+		"include: [bare.yaml]\n":                                              true,
+		"include: [refers.yaml]\n":                                            true,
+	} {
+		dir := project(t, "compose.yaml", content, ".env", "A=1\nZ=caf\xe9\nSHELLS=caf\xe9\n",
+			"bare.env", "Z\n", "refers.env", "B=$Z\n",
+			"bare.yaml", fmt.Sprintf(web, "environment: [Z]"), "refers.yaml", fmt.Sprintf(web, "user: $Z"))
+		_, err := load(t, dir, compose.Source{Environ: []string{"SHELLS=cafe"}})
+		if got := strings.Contains(fmt.Sprint(err), "is not valid UTF-8"); got != want || err != nil && !want {
+			t.Errorf("%s: got the error %v, want a refusal: %t", content, err, want)
+		}
+	}
+}
+
 func TestVariablesHaveALimit(t *testing.T) {
 	for name, files := range usesOfVariables {
 		t.Run(name, func(t *testing.T) {

@@ -15,12 +15,13 @@ import (
 	"github.com/compose-spec/compose-go/v2/dotenv"
 	"github.com/compose-spec/compose-go/v2/template"
 	"github.com/compose-spec/compose-go/v2/types"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/exitae337/orchestergo/api/text"
 )
 
-// A file of variables is decoded once. Its comments can have any bytes, as in docker compose, but a garbled value is refused. No message
-// repeats a value.
+// A file of variables is decoded once. Its comments can have any bytes, as in docker compose, but a garbled value is refused, in .env
+// only if it is used. No message repeats a value.
 
 // changesValues ends each warning whose advice changes what containers get.
 const changesValues = "Fixing this changes the deployed value: if it is a database password, change it in the database too"
@@ -34,11 +35,8 @@ type varFile struct {
 	format  string // of env_file; "" is that of .env
 	content string // decoded
 	notText error  // see [text.Decode]
-}
 
-func newVarFile(name, format string, saved []byte) varFile {
-	content, notText := text.Decode(saved)
-	return varFile{name, format, content, notText}
+	isDotEnv bool // its variables reach a service only if a file refers to them
 }
 
 // parse adds the variables of f to vars, within the limit of e. Its errors are for the user.
@@ -65,11 +63,37 @@ func (f varFile) parse(e *expansion, vars map[string]string, lookup dotenv.Looku
 
 	for _, name := range sorted(vars) {
 		old, existed := earlier[name]
-		if isOwn := !existed || old != vars[name]; isOwn && text.IsGarbled(name+vars[name]) {
-			return fmt.Errorf("%s: the variable %.80q is %w", shorten(f.name), name, text.ErrEncoding)
+		if isOwn := !existed || old != vars[name]; !isOwn || !text.IsGarbled(name+vars[name]) {
+			continue
 		}
+
+		err := fmt.Errorf("%s: the variable %.80q is %w", shorten(f.name), name, text.ErrEncoding)
+		if !f.isDotEnv || text.IsGarbled(name) || strings.HasPrefix(name, "COMPOSE_") {
+			return err
+		}
+		e.garbled[name] = err
 	}
 	return nil
+}
+
+// checkGarbled fails if a garbled variable of .env was interpolated, or if one of the named Compose files passes it on by its name.
+func (p *Project) checkGarbled(files []string) error {
+	e := &p.expansion
+	if len(e.garbled) == 0 {
+		return nil
+	}
+
+	var visit func(*yaml.Node)
+	visit = func(n *yaml.Node) {
+		e.garbledUse = cmp.Or(e.garbledUse, e.garbled[n.Value])
+		for _, child := range n.Content {
+			visit(child)
+		}
+	}
+	for _, f := range p.allDocuments(slices.Concat(files, sorted(p.others))) {
+		visit(f.root)
+	}
+	return e.garbledUse
 }
 
 // at returns the name of f with the line of the byte at that offset, or only the name if the offset is negative.
@@ -80,14 +104,14 @@ func (f varFile) at(offset int) string {
 	return fmt.Sprintf("%s:%d", shorten(f.name), 1+strings.Count(f.content[:offset], "\n"))
 }
 
-// readVariables adds to vars those in the file of that name and format, which it reads from r.
-func (p *Project) readVariables(r io.Reader, name, format string, vars map[string]string, lookup dotenv.LookupFn) error {
-	saved, err := readLimited(r, shorten(name))
+// readVariables adds to vars those in the file f, whose content it reads from r.
+func (p *Project) readVariables(r io.Reader, f varFile, vars map[string]string, lookup dotenv.LookupFn) error {
+	saved, err := readLimited(r, shorten(f.name))
 	if err != nil {
 		return err
 	}
 
-	f := newVarFile(name, format, saved)
+	f.content, f.notText = text.Decode(saved)
 	before := len(p.Warnings)
 	err = f.parse(&p.expansion, vars, lookup)
 	p.concealValues(f, before)
@@ -144,7 +168,9 @@ func (p *Project) checkVarFile(name string, vars, env types.Mapping) error {
 	undecodedVars := vars.Clone()
 	undecodedErr := parse(undecoded, new(p.expansion), undecodedVars)
 
-	if err := parse(newVarFile(name, "", saved), &p.expansion, vars); err != nil {
+	decoded := varFile{name: name}
+	decoded.content, decoded.notText = text.Decode(saved)
+	if err := parse(decoded, &p.expansion, vars); err != nil {
 		return err
 	}
 	if undecodedErr != nil || !maps.Equal(undecodedVars, vars) {
@@ -195,13 +221,16 @@ func (p *Project) withDotEnv(o *cli.ProjectOptions) error {
 		if err != nil {
 			return err
 		}
-		err = p.readVariables(r, name, "", vars, lookup)
+		err = p.readVariables(r, varFile{name: name, isDotEnv: true}, vars, lookup)
 		_ = r.Close() // it was only read
 		if err != nil {
 			return err
 		}
 	}
 	o.Environment.Merge(vars)
+
+	// The shell or a later file may have overridden a garbled value.
+	maps.DeleteFunc(p.expansion.garbled, func(name string, _ error) bool { return !text.IsGarbled(o.Environment[name]) })
 	return nil
 }
 
@@ -217,7 +246,7 @@ func (p *Project) readEnvFiles() error {
 			spec.EnvFiles[i].Format = decodedFormat + format
 			dotenv.RegisterFormat(decodedFormat+format,
 				func(r io.Reader, name string, vars map[string]string, lookup func(string) (string, bool)) error {
-					return p.readVariables(r, name, format, vars, lookup)
+					return p.readVariables(r, varFile{name: name, format: format}, vars, lookup)
 				})
 		}
 	}

@@ -144,7 +144,7 @@ func (s healthStep) run(ctx context.Context, in invocation) error {
 	return in.session.Connect(ctx, func(ctx context.Context, c console.Client) error {
 		for _, name := range s.jobs {
 			waiter := console.NewWaiter(in.session.Env, c, s.timeout.or(deploy.DefaultTimeout).Limit)
-			watch := &progress.Job{Waiter: waiter, Name: name, Healthy: true, FailsIfUnhealthy: true}
+			watch := &progress.Job{Waiter: waiter, Name: name, Healthy: true, FailsIfUnhealthy: true, FailsIfUnproven: true}
 			if err := watch.UntilReached(ctx, nil); err != nil {
 				return err
 			}

@@ -99,7 +99,7 @@ service that others wait for does not abort the command.`,
 			return err
 		}
 
-		sc, err := u.translate(p, services)
+		sc, err := u.translate(s, cmd, p, services)
 		if err != nil {
 			return err
 		}
@@ -169,7 +169,7 @@ func (u *up) deployStep(p *project, pull deploy.PullPolicy) deployStep {
 	}}
 }
 
-func (u *up) translate(p *project, named []string) (sc script, _ error) {
+func (u *up) translate(s *session, cmd *cobra.Command, p *project, named []string) (sc script, _ error) {
 	if p.file == nil {
 		return sc, exit.Usagef("%s", p.unread)
 	}
@@ -188,7 +188,11 @@ func (u *up) translate(p *project, named []string) (sc script, _ error) {
 
 	next := u.deployStep(p, pull)
 	if u.noRecreate && len(p.selected(all)) > 0 {
-		return u.withoutRecreating(p, all, next), nil
+		edits, err := s.readEdits(cmd, p, filter(p.selected(all), needsStart))
+		if err != nil {
+			return sc, err
+		}
+		return u.withoutRecreating(p, all, next, edits)
 	}
 
 	if u.stopTimeout.given && (u.detach || u.wait) {
@@ -221,8 +225,12 @@ func (u *up) rewind(sc *script, p *project, services []string) {
 }
 
 // withoutRecreating returns the script for --no-recreate. It starts and scales those of services that have jobs, and deploys the others.
-func (u *up) withoutRecreating(p *project, services []string, next deployStep) (sc script) {
-	p.start(&sc, restartStep{}, p.selected(services), nil)
+func (u *up) withoutRecreating(p *project, services []string, next deployStep, edits editsByJob) (sc script, _ error) {
+	command := restartStep{options: jobops.RestartOptions{InPlace: true, FailsIfUnproven: u.wait}}
+	if err := p.restartWithEdits(&sc, command, filter(p.selected(services), needsStart), nil, edits); err != nil {
+		return sc, err
+	}
+
 	missing := filter(services, func(service string) bool { return len(p.selected([]string{service})) == 0 && !p.file.IsStep(service) })
 	var sizes []string
 	for _, size := range u.scale {
@@ -245,7 +253,7 @@ func (u *up) withoutRecreating(p *project, services []string, next deployStep) (
 	if u.wait {
 		sc.add(healthStep{timeout: u.waitTimeout}, namesOf(filter(p.selected(services), keepsRunning)))
 	}
-	return sc
+	return sc, nil
 }
 
 // attachment returns what up does without -d, once it has begun to deploy.

@@ -86,8 +86,13 @@ func (pl *planner) findStaleVolumes(ctx context.Context, c console.Client) error
 		return fmt.Errorf("cannot list the anonymous volumes of %s: %w", p.Project, err)
 	}
 	p.staleVolumes, err = AnonymousVolumes(pl.files.project, services, removal, volumes)
-	if err != nil {
+	if err != nil || len(p.staleVolumes) == 0 {
 		return err
+	}
+
+	// Any service counts, because one that was removed for its volumes may wait for it.
+	if doomed := pl.servicesWithoutImage(ctx, c); len(doomed) > 0 {
+		return fmt.Errorf("cannot deploy %s (nothing was changed): "+lacksImage, p.Project, doomed[0].Name, doomed[0].Job.Image)
 	}
 
 	if pl.opts.DryRun {
@@ -132,7 +137,6 @@ func (a *applier) deleteStaleVolumes(ctx context.Context, c console.Client) erro
 // deleteRestorably deletes a volume that is being replaced, and prints how to restore it.
 func (a *applier) deleteRestorably(ctx context.Context, c console.Client, name string) error {
 	deletion := preview.PlanDeletion(ctx, c, name)
-	deletion.IsReplaced = true
 
 	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 	defer cancel()
@@ -140,7 +144,7 @@ func (a *applier) deleteRestorably(ctx context.Context, c console.Client, name s
 	if api.CodeOf(err) == api.VolumeNotFound {
 		return nil
 	}
-	deletion.Report(a.report, removed)
+	a.plan.restores = append(a.plan.restores, deletion.Report(a.report, removed)...)
 	return err
 }
 

@@ -24,8 +24,12 @@ import (
 // An Edit is a local file that differs from the copy that a deployed job has, or that cannot be compared with it.
 type Edit struct {
 	compose.LocalFile
-	IsForeign bool  // the job's last deploy took the file from another computer, directory or path
-	Unread    error // why the file is missing or may not be read, or nil
+	IsForeign  bool  // the job's last deploy took the file from another computer, directory or path
+	IsUntraced bool  // that deploy recorded no sources at all, so IsForeign is only assumed
+	Unread     error // why the file cannot be compared, or nil
+
+	// ChangesImage is true if new containers would not get the image that the job runs, because its tag has moved and no digest pins it.
+	ChangesImage bool
 
 	deployed, current compose.FileCopy
 }
@@ -52,11 +56,16 @@ func Edits(ctx context.Context, c console.Client, project *compose.Project, jobs
 				}
 			}
 
-			edit := Edit{LocalFile: file, deployed: deployed}
-			edit.IsForeign = !slices.Contains(entries[job.Name].Service.Sources, sourceHash(project, file))
+			// The last deploy decides where the owner and mode come from, since a restart applies no change of the Compose file.
+			sources, hash := entries[job.Name].Service.Sources, sourceHash(project, file)
+			file.PassesPermissions = slices.Contains(sources, hash+withPermissions)
+
+			edit := Edit{LocalFile: file, IsUntraced: len(sources) == 0, deployed: deployed}
+			edit.IsForeign = !file.PassesPermissions && !slices.Contains(sources, hash)
 			edit.current, err = currentCopy(ctx, c, project, edit)
 			switch {
-			case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), err != nil && edit.IsForeign:
+			case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, compose.ErrNowWritable),
+				err != nil && edit.IsForeign:
 				edit.Unread = err // the copy is all that the service needs to restart
 			case err != nil:
 				return nil, fmt.Errorf("cannot send the files of %s (nothing was changed): %w", job.Name, err)
@@ -66,7 +75,45 @@ func Edits(ctx context.Context, c console.Client, project *compose.Project, jobs
 			edits[job.Name] = append(edits[job.Name], edit)
 		}
 	}
-	return edits, nil
+	return edits, noteImageChanges(ctx, c, jobs, edits)
+}
+
+// noteImageChanges sets [Edit.ChangesImage].
+func noteImageChanges(ctx context.Context, c console.Client, jobs []api.Job, edits map[string][]Edit) error {
+	jobs = filter(jobs, func(job api.Job) bool {
+		return FollowsTag(job) && slices.ContainsFunc(edits[job.Name], Edit.IsSendable)
+	})
+	if len(jobs) == 0 {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
+	defer cancel()
+	list, err := c.ListImages(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot check the image of %s (nothing was changed): %w", jobs[0].Name, err)
+	}
+
+	for _, job := range jobs {
+		for i := range edits[job.Name] {
+			edits[job.Name][i].ChangesImage = runsUnnamedImage(job, list.Images)
+		}
+	}
+	return nil
+}
+
+// FollowsTag reports whether each new container of the job gets the image that has its tag at that time.
+func FollowsTag(job api.Job) bool { return job.Digest == "" && job.CanPin() && job.BuildID() == "" }
+
+// runsUnnamedImage reports whether the job runs an image that has lost the name by which the job refers to it.
+func runsUnnamedImage(job api.Job, images []api.NodeImage) bool {
+	return slices.ContainsFunc(images, func(used api.NodeImage) bool {
+		if !slices.Contains(used.Jobs, job.Name) {
+			return false
+		}
+		names := filter(images, func(other api.NodeImage) bool { return other.ID == used.ID })
+		return !slices.ContainsFunc(job.Images(), func(image string) bool { return !isImageMissing(image, names) })
+	})
 }
 
 // localFilesOf returns the local files that the Compose files give to the job's service.
@@ -85,7 +132,11 @@ func lastDeployed(ctx context.Context, c console.Client, project string) (map[st
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the releases of %s: %w", project, err)
 	}
+	return lastWritten(releases), nil
+}
 
+// lastWritten is [lastDeployed] for these releases, which must be ordered newest first.
+func lastWritten(releases []api.ProjectRelease) map[string]api.ReleasedService {
 	entries := map[string]api.ReleasedService{}
 	for _, release := range slices.Backward(releases) {
 		for _, s := range release.Services {
@@ -94,7 +145,7 @@ func lastDeployed(ctx context.Context, c console.Client, project string) (map[st
 			}
 		}
 	}
-	return entries, nil
+	return entries
 }
 
 // currentCopy returns the copy of the file's current content, with the versions that the cluster has for that content. It stores nothing.
@@ -141,10 +192,17 @@ func sourceHash(project *compose.Project, file compose.LocalFile) string {
 	return hex.EncodeToString(sum[:6])
 }
 
+// withPermissions follows the hash of a file that has [compose.LocalFile.PassesPermissions].
+const withPermissions = "+p"
+
 // sourcesOf returns [api.DeployedService.Sources] for the named service.
 func sourcesOf(project *compose.Project, service string) (hashes []string) {
 	for _, file := range project.LocalFiles(service) {
-		hashes = append(hashes, sourceHash(project, file))
+		hash := sourceHash(project, file)
+		if file.PassesPermissions {
+			hash += withPermissions
+		}
+		hashes = append(hashes, hash)
 	}
 	return hashes
 }

@@ -86,7 +86,11 @@ func (h *filesCluster) wantFiles(want string) {
 const firstFiles = "app:1 app.conf=1 inline=1 key=1 password=1"
 
 func TestRestartBringsOnlyEditedFiles(t *testing.T) {
-	for name, lines := range map[string][]string{"restart": {"compose restart"}, "start": {"compose stop", "compose start"}} {
+	for name, lines := range map[string][]string{
+		"restart": {"compose restart"},
+		"start":   {"compose stop", "compose start"},
+		"up":      {"compose stop", "compose up -d --no-recreate"},
+	} {
 		t.Run(name, func(t *testing.T) {
 			withFilesCluster(t, func(t *testing.T, h *filesCluster) {
 				db := h.job("shop-db").Template
@@ -195,5 +199,123 @@ func TestRestartLeavesOtherFilesAlone(t *testing.T) {
 		h.wantContainers("compose --dry-run restart", sameContainers)
 		h.wantContainers("compose start", sameContainers, "already running", "password")
 		h.wantFiles(firstFiles)
+	})
+}
+
+func TestRestartThroughALinkToTheProject(t *testing.T) {
+	withFilesCluster(t, func(t *testing.T, h *filesCluster) {
+		link := filepath.Join(t.TempDir(), "link")
+		testkit.Must(t, os.Symlink(h.project, link))
+		h.project = link
+		h.wantContainers("compose restart", sameContainers)
+		h.wantContainers("deploy", sameContainers)
+
+		h.edit("2", "keys/key")
+		h.want("compose restart", exit.Done)
+		h.wantFiles("app:1 app.conf=1 inline=1 key=2 password=1")
+	})
+}
+
+func TestRollbackKeepsWhoMaySendFiles(t *testing.T) {
+	withFilesCluster(t, func(_ *testing.T, h *filesCluster) {
+		first := h.project
+		h.checkOut("2")
+		last := h.project
+		h.want("deploy", exit.Done)
+		h.want("rollback -p shop", exit.Done)
+
+		h.project = first
+		h.edit("3", "app.conf")
+		h.wantContainers("compose restart", sameContainers, "not sent to web")
+
+		h.project = last
+		h.want("compose restart", exit.Done)
+		h.wantFiles("app:1 app.conf=2 inline=1 key=2 password=2")
+	})
+}
+
+func TestRestartAppliesTheModeOfASecretsFile(t *testing.T) {
+	const plain, withMode = "[password]", "[{source: password, mode: 0400}]"
+	for _, tt := range []struct {
+		deployed, current string
+		want              int
+	}{
+		{plain, plain, 0o555},
+		{plain, withMode, 0o555},
+		{withMode, withMode, 0o400},
+		{withMode, plain, 0o400},
+	} {
+		t.Run(tt.deployed+tt.current, func(t *testing.T) {
+			withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
+				const file = "services: {web: {image: 'app:1', secrets: %s}}\nsecrets: {password: {file: password}}\n"
+				password := filepath.Join(h.project, "password")
+				testkit.Write(t, password, "1")
+				h.file(file, tt.deployed)
+				h.want("deploy", exit.Done)
+
+				h.file(file, tt.current)
+				testkit.Must(t, os.Chmod(password, 0o755))
+				h.want("compose restart", exit.Done)
+				if got := h.job("shop-web").Secrets[0].Mode; got != tt.want {
+					t.Errorf("got the mode %o, want %o", got, tt.want)
+				}
+			})
+		})
+	}
+}
+
+func TestRestartAfterADeployWithoutSources(t *testing.T) {
+	withFilesCluster(t, func(t *testing.T, h *filesCluster) {
+		// A job that no release has written has no sources, like one that 0.9.0 has deployed.
+		job := h.job("shop-web").Spec()
+		job.Name = "shop-old"
+		_, err := h.Nodes[0].Agent.Put(t.Context(), job, api.WriteOptions{})
+		testkit.Must(t, err)
+		h.Pass(time.Minute)
+
+		h.file(strings.Replace(withFiles, "web:", "old:", 1), "app:1", "app.conf", "1")
+		h.edit("2", "password")
+		h.want("compose restart old", exit.Done, "The last deploy did not record its computer and directory")
+	})
+}
+
+func TestRestartNamesCopiesThatItCannotCompare(t *testing.T) {
+	for _, tt := range []struct{ old, current, want string }{
+		{"", "", ""},
+		{":/app.conf:ro", ":/other.conf:ro", "Compose file: /app.conf."},
+		{`, "./keys:/keys:ro"`, "", "Compose file: /keys/key."},
+		{"    secrets: [password]\n", "", "Compose file: /run/secrets/password."},
+		{":/keys:ro", ":/keys", "keys: the Compose file now mounts it without :ro"},
+	} {
+		t.Run(tt.old, func(t *testing.T) {
+			withFilesCluster(t, func(t *testing.T, h *filesCluster) {
+				h.file(strings.Replace(withFiles, tt.old, tt.current, 1), "app:1", "app.conf", "1")
+				h.wantContainers("compose restart", sameContainers, tt.want)
+				if got, want := strings.Contains(h.out.String(), "warning"), tt.want != ""; got != want {
+					t.Errorf("got a warning: %t, want %t", got, want)
+				}
+			})
+		})
+	}
+}
+
+func TestRestartWithEditsKeepsTheImage(t *testing.T) {
+	withFilesCluster(t, func(_ *testing.T, h *filesCluster) {
+		running := runtime.ListedImage{ID: "sha256:1", Tags: []string{"app:1", "app:old"}, Jobs: []string{"shop-web"}}
+		registry := &fake.Registry{Pulled: []runtime.ListedImage{running}}
+		h.Nodes[0].Engine.Registry = registry
+		h.edit("2", "app.conf")
+		h.wantContainers("compose restart", newContainers)
+
+		running.Tags = []string{"app:old"}
+		registry.Pulled = []runtime.ListedImage{running, {ID: "sha256:2", Tags: []string{"app:1"}}}
+		h.wantContainers("compose restart", sameContainers)
+		h.edit("3", "app.conf")
+		h.want("compose restart", exit.Error, "the tag app:1 has moved", "orch compose up -d web")
+		h.wantFiles("app:1 app.conf=2 inline=1 key=1 password=1")
+
+		h.want("compose stop", exit.Done)
+		registry.Pulled[0].Jobs = nil
+		h.want("compose start", exit.Done, "web will use the image currently tagged app:1")
 	})
 }

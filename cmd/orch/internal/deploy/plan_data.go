@@ -40,7 +40,9 @@ func (dc *dataChecker) checkData(ctx context.Context, c console.Client) error {
 		if len(s.Adopts) > 0 { // the cluster does not know yet that these volumes are on the project's host
 			job.Constraints = append(slices.Clip(job.Constraints), placement.OnNode(dc.site.host.ID))
 		}
-		writes = append(writes, preview.Write{Job: job, Old: dc.plan.stored[job.Name], NamesCopies: s.NamesCopies, NamedFinds: true})
+		writes = append(writes, preview.Write{
+			Job: job, Old: dc.plan.stored[job.Name], NamesCopies: s.NamesCopies, NamedFinds: true, Deleted: dc.plan.staleVolumes,
+		})
 	}
 
 	flags := preview.Flags{DryRun: dc.opts.DryRun, Ended: &dc.endedCopies}

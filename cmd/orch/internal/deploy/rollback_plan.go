@@ -80,11 +80,16 @@ func (rp *rollbackPlanner) mustStop(job api.Job, history releaseHistory) bool {
 func (rp *rollbackPlanner) servicesToRollBack(facts rollbackFacts) ([]*rollbackService, error) {
 	var services []*rollbackService
 	rp.plan.releaseEntries = map[string]api.DeployedService{}
+	latest := lastWritten(facts.history)
 	for _, released := range rp.plan.target.Services {
 		if released.Spec == nil {
 			return nil, rp.unavailableError("its version of " + released.Service.Name)
 		}
-		rp.plan.releaseEntries[released.Service.Job] = released.Service
+
+		// The checkout of the last deploy remains the one that may send edited files.
+		described := released.Service
+		described.Sources = latest[described.Job].Service.Sources
+		rp.plan.releaseEntries[described.Job] = described
 
 		if slices.Contains(rp.jobsWithBadSecrets, released.Service.Job) {
 			continue // writing the job would give it a bad secret value

@@ -95,7 +95,11 @@ func releaseChangesText(r api.ProjectRelease) string {
 	if r.Found {
 		parts = append(parts, "existing state")
 	}
-	if r.BackTo != 0 {
+	switch {
+	case r.BackTo == 0:
+	case r.BackTo == r.Number-1: // it has only created jobs again, as compose up -V does
+		parts = append(parts, fmt.Sprintf("same as %d", r.BackTo))
+	default:
 		parts = append(parts, fmt.Sprintf("rollback to %d", r.BackTo))
 	}
 	names := map[string][]string{}

@@ -172,6 +172,11 @@ func TestRunMakesTheJobThatTheFlagsAskFor(t *testing.T) {
 	}
 }
 
+func TestRunRefusesASecurityProfile(t *testing.T) {
+	got := clitest.Orch(clitest.NewCluster(nil), "run", "-d", "--security-opt", "seccomp=sec.json", "nginx")
+	got.Want(t, exit.Usage, "--security-opt seccomp=sec.json: not supported")
+}
+
 // A flag of docker run that orch has no use for is ignored or refused as its key in a Compose file is.
 func TestRunSaysWhatItIgnores(t *testing.T) {
 	for flags, want := range map[string]string{

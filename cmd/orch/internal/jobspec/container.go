@@ -13,11 +13,13 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
-// setSecurityOpts applies --security-opt, and warns of each value that orch ignores.
+// setSecurityOpts applies --security-opt, refuses a profile, and warns of each value that orch ignores.
 func (f *Flags) setSecurityOpts(job *api.Job, words []string) error {
 	for _, word := range filled(words) {
 		if gain, known := api.ParseSecurityOpt(word); known {
 			job.NewPrivileges = gain
+		} else if compose.IsSecurityProfile(word) {
+			return exit.Usagef("--security-opt %.80s: %s", word, compose.RefusedProfile)
 		} else {
 			f.warn("--security-opt "+word, compose.SecurityOptWarning(word, "--privileged"))
 		}

@@ -63,6 +63,7 @@ func (f *follower) poll(ctx context.Context) (bool, error) {
 	f.noteRunning(s.Outcome() == Reached) // before s requires health
 	s.Healthy, s.Ended = j.Healthy, j.Ended
 	s.failsIfUnhealthy = j.Healthy && j.FailsIfUnhealthy
+	s.failsIfUnproven = j.FailsIfUnproven
 
 	if isFirst := f.status.Name == ""; isFirst {
 		f.staleMove = slices.ContainsFunc(s.Tasks, failedToMoveVolumes)

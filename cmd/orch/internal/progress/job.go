@@ -36,6 +36,8 @@ type Job struct {
 
 	// FailsIfUnhealthy ends a wait for health once a task has used up the retries of its check, as Docker Compose does.
 	FailsIfUnhealthy bool
+	// FailsIfUnproven does the same for a task of an unfinished update. A deploy must not set it, since only the nodes decide its result.
+	FailsIfUnproven bool
 
 	written      uint64            // the generation that the change has written
 	template     string            // the template hash of that generation
