@@ -59,7 +59,7 @@ func greeter(ctx context.Context, t testing.TB, l *lab.Lab, n *lab.Node) string 
 
 // reaches returns an error unless from gets the log of a job of greeter, and runs a command in its task.
 func reaches(ctx context.Context, l *lab.Lab, from *lab.Node, job string) error {
-	for _, args := range [][]string{{"logs", job + ".0"}, {"exec", job, "echo", "hello"}} {
+	for _, args := range [][]string{{"logs", "-n", "1", job + ".0"}, {"exec", job, "echo", "hello"}} {
 		out, err := l.Orch(ctx, slices.Insert(args, 1, "--api", from.APIAddr())...)
 		if err != nil {
 			return err

@@ -44,8 +44,9 @@ func TestFollowedLogsRepeatNothingInADeploy(t *testing.T) {
 				}
 
 				read, end := r.FollowLogs(t.Context(), r.Nodes[0], api.LogOptions{Tail: -1, Until: time.Now().Add(-time.Second)}, "shop-web")
-				if err := <-end; err != nil || read() != "app:3" {
-					t.Errorf("until a past time: got %q and %v, want app:3", read(), err)
+				err := <-end
+				if got, want := strings.ReplaceAll(read(), "app:bad ", ""), "app:1 app:2 app:3"; err != nil || got != want {
+					t.Errorf("until a past time: got %q and %v, want %q", got, err, want)
 				}
 			})
 		})

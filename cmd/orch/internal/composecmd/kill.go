@@ -79,9 +79,6 @@ func (s signalStep) run(ctx context.Context, in invocation) error {
 			limited, cancel := context.WithTimeout(ctx, console.RequestTimeout)
 			_, err := c.Exec(limited, attempt, api.Exec{Signal: s.signal}, api.ExecClient{Stdout: io.Discard, Stderr: io.Discard})
 			cancel()
-			if api.CodeOf(err) == api.Invalid && strings.Contains(err.Error(), "name of a program") { // 0.9.0 sees an empty command
-				err = fmt.Errorf("%w (signals need orch 0.10.0 on the task's node; to upgrade: orch upgrade)", err)
-			}
 			if err != nil {
 				errs = append(errs, fmt.Errorf("cannot signal %s: %w", attempt, err))
 				continue
