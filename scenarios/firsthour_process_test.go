@@ -137,7 +137,7 @@ func TestFirstHourOfAStudent(t *testing.T) {
 	shown.await(ctx, t, moved.ID+" | hello from "+moved.ID+"@1\n")
 	must(t, lab.KillHost(ctx, lab.NodeByID(moved.Node)))
 	shown.await(ctx, t, moved.ID+" | hello from "+moved.ID+"@2\n")
-	notes.await(ctx, t, moved.NodeName+": no more logs (node unreachable): ")
+	notes.await(ctx, t, moved.NodeName+": logs are missing (node unreachable): ")
 	must(t, follow.Process.Signal(os.Interrupt))
 	var exit *exec.ExitError
 	if err := follow.Wait(); !errors.As(err, &exit) || exit.ExitCode() != 130 {
