@@ -59,7 +59,9 @@ func TestDockerFiles(t *testing.T) {
 	}
 	for i, replace := range [][]string{{"restart", "db"}, {"update", "db", "-e", "VERSION=2"}} {
 		types(0, replace...)
-		wrote(fmt.Sprint("run ", i+5), "run 1", inspect(ctx, t, engine, taskAt(ctx, t, asked, "db.0").ContainerID).Config.Hostname)
+		host = inspect(ctx, t, engine, taskAt(ctx, t, asked, "db.0").ContainerID).Config.Hostname
+		log = append(log, fmt.Sprint("run ", i+5), "run 1", host)
+		wrote(log...)
 	}
 	listed := types(0, "volume", "ls")
 	says(t, "the list", listed.Stdout, "/data of db.0")
