@@ -29,8 +29,9 @@ func TestDockerDatagrams(t *testing.T) {
 		t.Fatalf("orch deploy: exit code %d\n%s", s.code, s.stderr)
 	}
 	for i, from := range []string{"a", "b"} {
-		run := "orch run --rm --project shop --constraint node.hostname==" + from + " -m 32m tiny:1 "
-		b.must(run + "tell statsd:8125")
+		task := "--project shop --constraint node.hostname==" + from + " -m 32m tiny:1 "
+		// The sender keeps running, since an isolated cluster drops a datagram whose sender has exited before it is identified.
+		b.must("orch run -d --name tells-" + from + " " + task + "tell statsd:8125 sleep")
 		a.eventually(ctx, "orch logs shop-statsd", func(s said) error {
 			for _, size := range []string{"got 8", "got 1472", "got 65507"} {
 				if err := lines(s.stdout, i+1, size); err != nil {
@@ -39,7 +40,7 @@ func TestDockerDatagrams(t *testing.T) {
 			}
 			return nil
 		})
-		says(t, "the DNS server, asked from "+from+",", b.types(ctx, run+"query dns:53").stdout, "0.0.0.0")
+		says(t, "the DNS server, asked from "+from+",", b.types(ctx, "orch run --rm "+task+"query dns:53").stdout, "0.0.0.0")
 	}
 	a.must("orch stop shop-dns")
 	b.eventually(ctx, "orch run --rm --project shop --constraint node.hostname==b -m 32m tiny:1 query dns:53", func(s said) error {
