@@ -3,7 +3,9 @@ package scenarios_test
 import (
 	"bufio"
 	"fmt"
+	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -63,7 +65,10 @@ volumes: {data: , empty: }
 	inside("web", "without", "/modules/old", "without", "/state/old", "cat", "/modules/lib", "cat", "/data/old")
 	says(t, "the deleted volumes", types(0, "volume", "ls", "--deleted").Stdout, "shop-web_modules@", "orch-shop-web-0-")
 
-	// A one-off command is removed after a hangup.
+	// A one-off command is removed after a hangup. Under nohup, it would inherit an ignored SIGHUP unless this process handles the signal.
+	if signal.Ignored(syscall.SIGHUP) {
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
 	binary, err := orchBinary()
 	must(t, err)
 	run := exec.CommandContext(ctx, binary, "compose", "--api", node.APIAddr(), "-f", file, "run", "--rm", "bare", "out", "begun", "sleep")
