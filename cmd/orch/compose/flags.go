@@ -102,7 +102,8 @@ func SplitDevices(all []api.Device) (paths []api.Device, gpus api.GPUs, err erro
 // IsSecurityProfile reports whether a security option names a seccomp or AppArmor profile other than Docker's default. Without that
 // profile, a task could do more than the user has allowed.
 func IsSecurityProfile(option string) bool {
-	switch option = strings.Replace(option, "=", ":", 1); option {
+	option = strings.Replace(option, "=", ":", 1)
+	switch option {
 	case "seccomp:unconfined", "seccomp:builtin", "apparmor:unconfined", "apparmor:docker-default":
 		return false
 	}
