@@ -49,7 +49,7 @@ func TestAttention(t *testing.T) {
 		tab.press("[data-do=stop-project]", "orch stop -p shop")
 		tab.reads("#job-shop-web", "stopped")
 		tab.reads("#job-shop-worker", "stopped")
-		tab.press("[data-do=restart-project]", "orch restart -p shop")
+		tab.press("[data-do=restart-project]", "orch restart --in-place -p shop")
 		tab.reads("#job-shop-web", "1/1")
 		tab.reads("#job-shop-worker", "3/3")
 		if j, err := service.Job(ctx, "other"); err != nil || j.Generation != 1 {
