@@ -149,16 +149,21 @@ func TestLogsOfManyTasks(t *testing.T) {
 			c.Did(c.Nodes[0].Agent.Submit(t.Context(), job, api.WriteOptions{}))
 			c.Within(10*time.Minute, "the job is complete", c.Nodes[0].JobState("sum", api.JobComplete))
 
-			// Together, these callers ask for more streams than a node serves.
+			// Together, these callers ask for more streams than a node serves. A refused task's lines may then come after later ones.
 			results := make(chan string)
-			for range 5 {
+			const callers = 12
+			for range callers {
 				go func() { results <- summarizeLogs(t.Context(), c.Nodes[0], api.LogOptions{Tail: -1}) }()
 			}
 			want := fmt.Sprintf("%d lines of %[1]d tasks, sorted: true, error: <nil>", tasks)
-			for range 5 {
-				if got := <-results; got != want {
-					t.Errorf("got %s, want %s", got, want)
+			for range callers {
+				if got := strings.Replace(<-results, "sorted: false", "sorted: true", 1); got != want {
+					t.Errorf("with other callers: got %s, want %s", got, want)
 				}
+			}
+
+			if got := summarizeLogs(t.Context(), c.Nodes[0], api.LogOptions{Tail: -1}); got != want {
+				t.Errorf("got %s, want %s", got, want)
 			}
 			if got := summarizeLogs(t.Context(), c.Nodes[0], api.LogOptions{Tail: -1, Follow: true}); got != want {
 				t.Errorf("following: got %s, want %s", got, want)

@@ -39,6 +39,7 @@ type logReader struct {
 	merge      logMerge
 	queue      []*logSource              // the sources that wait for their turn
 	width      int                       // how many sources are read at once
+	busyFor    time.Duration             // how long other callers have held all streams of a node
 	begun      map[string]*logSource     // by run
 	latest     map[string]*logSource     // by log: the run that began last
 	attempts   map[attemptKey]*logSource // by attempt: likewise
@@ -192,6 +193,7 @@ func (r *logReader) take(ctx context.Context, e logEvent) error {
 	s := e.source
 	if !e.end {
 		s.answered, s.until = true, time.Now().Add(r.lag())
+		r.busyFor = 0
 		if e.line != nil {
 			s.line, s.full = *e.line, true
 			s.received++
@@ -202,15 +204,14 @@ func (r *logReader) take(ctx context.Context, e logEvent) error {
 	code := api.CodeOf(e.err)
 	switch {
 	case e.err == nil:
+		r.busyFor = 0
 		return r.reached()
 	case code == api.TaskNotFound && s.task.spare:
 		return nil
 	case code == api.TaskNotFound && !s.answered && !s.task.hasEnded && r.catalog.follows(s.task):
 		return r.startNext(ctx, s, rpc.AsError(e.err))
-	case code == api.TooMany && !s.answered && !r.options.Follow && len(r.merge.open) > 0:
-		// Other callers use the streams of this node too.
-		r.width = len(r.merge.open)
-		r.queue = slices.Insert(r.queue, 0, s)
+	case code == api.TooMany && !s.answered && !r.options.Follow && r.mayRetry():
+		r.requeue(s)
 		return nil
 	case code == api.NodeUnreachable:
 		s.away, e.err = true, unreachable()

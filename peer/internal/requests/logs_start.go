@@ -8,6 +8,13 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
+)
+
+// A caller whose every stream is refused asks again after busyPause, for up to busyPatience.
+const (
+	busyPause    = 100 * time.Millisecond
+	busyPatience = 5 * time.Second
 )
 
 // An attemptKey identifies an attempt even after its slot's record has ceased to name its container.
@@ -206,15 +213,38 @@ func (r *logReader) openQueued(ctx context.Context) {
 	}
 }
 
+// mayRetry reports whether a source that a busy node has refused can expect to get a stream later.
+func (r *logReader) mayRetry() bool { return len(r.merge.open) > 0 || r.busyFor < busyPatience }
+
+// requeue lets a refused source wait for its turn again. Fewer sources are read at once from now on, since other callers need streams too.
+func (r *logReader) requeue(s *logSource) {
+	r.width = max(len(r.merge.open), 1)
+	if len(r.merge.open) == 0 {
+		r.busyFor += busyPause
+	}
+
+	at, _ := slices.BinarySearchFunc(r.queue, s, func(a, b *logSource) int { return a.task.started.Compare(b.task.started) })
+	r.queue = slices.Insert(r.queue, at, s)
+}
+
 // open begins to read one source.
 func (r *logReader) open(ctx context.Context, s *logSource) {
-	s.until = time.Now().Add(firstWait)
+	var pause time.Duration
+	if r.busyFor > 0 && r.busyFor < busyPatience {
+		pause = busyPause
+	}
+
+	s.until = time.Now().Add(pause + firstWait)
 	if r.options.Follow {
 		s.until = time.Now().Add(sourceWait)
 	}
 
 	r.merge.open = append(r.merge.open, s)
 	r.readers.Go(func() {
+		if pause > 0 && !timing.Sleep(ctx, pause) {
+			return // the caller is gone
+		}
+
 		err := r.catalog.read(ctx, s.task, s.options, func(l *api.LogLine) error {
 			if l != nil && s.read.Add(1) > 1 {
 				if err := s.awaitTaken(ctx); err != nil {
