@@ -43,7 +43,7 @@ const (
 	notInCompose  = "Docker Compose ignores it too"
 )
 
-// tuning is an ignored key that changes how fast or with which resources a service works, but not what it does.
+// tuning is an ignored key that affects a service's speed or resources, but not its result.
 func tuning(path, note string) key { return ignored(path, note).because(onlyTunes) }
 
 // metadata is an ignored key that only describes something to other tools.

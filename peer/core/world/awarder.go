@@ -44,8 +44,8 @@ func (w *World) lacksAwarder(job *record.Job) bool {
 	return isLost && w.outlivesAwarder(job)
 }
 
-// outlivesAwarder reports whether an unreachable awarder of the job may be replaced. A schedule has to continue. In a job with one run,
-// only tasks that a user has restarted may be waiting, because an awarder that returns offers the others without syncing first.
+// outlivesAwarder reports whether an unreachable awarder of the job may be replaced. A schedule has to continue. A job with one run
+// qualifies only if all its waiting tasks are reruns, because an awarder that returns would offer any other task without syncing first.
 func (w *World) outlivesAwarder(job *record.Job) bool {
 	if job.Lifecycle().Scheduled {
 		return true

@@ -47,7 +47,7 @@ func (r *recorder) add(line api.LogLine) error {
 	return nil
 }
 
-// trim drops the oldest lines that keptOutput bytes can do without.
+// trim drops the oldest lines, as long as at least keptOutput bytes remain.
 func (r *recorder) trim() {
 	all := bytes.NewReader(r.lines.Bytes)
 	r.lines = logcodec.Batch{}

@@ -34,7 +34,7 @@ type logTask struct {
 	name          string     // of that node
 	mayBeAnywhere bool       // its node is not known, or other nodes have copies
 	alive         bool       // a node that may have its log is alive
-	whyAbsent     *api.Error // why it is not alive, if no node has its log; otherwise its node is unreachable
+	whyAbsent     *api.Error // why no node has its log; nil if alive is set, or its node is merely unreachable
 
 	spare    bool // it is not a current attempt, so it is no fault if its log is gone
 	excused  bool // its log is expected to be missing

@@ -95,7 +95,7 @@ func (p *project) editedServices(sc *script, jobs []api.Job, edits editsByJob) (
 	return services, nil
 }
 
-// restartWithEdits is like restart, but one release takes the place of the restarts of the jobs that have edited files.
+// restartWithEdits is like restart, but the jobs that have edited files are deployed as one release instead.
 func (p *project) restartWithEdits(sc *script, command restartStep, jobs []api.Job, named []string, edits editsByJob) error {
 	edited, err := p.editedServices(sc, jobs, edits)
 	if err != nil {
@@ -120,7 +120,8 @@ func (p *project) restartWithEdits(sc *script, command restartStep, jobs []api.J
 		case isStep(job):
 		case isEdited && job.Schedule != "" && slices.Contains(named, service): // a release starts no run
 			released, after = append(released, job), append(after, job)
-		case isEdited, waitsForEdited && needsStart(job) && job.Type != api.BatchJob: // another edited service may depend on the latter
+		case isEdited, waitsForEdited && needsStart(job) && job.Type != api.BatchJob:
+			// A stopped service without edits starts within the release, because an edited service may depend on it.
 			released = append(released, job)
 		case waitsForEdited:
 			after = append(after, job)

@@ -54,7 +54,7 @@ func isKeptByName(file *compose.Project, jobs []api.Job, v preview.Verdict) bool
 		}
 	}
 
-	// Jobs name no other volume of a task.
+	// A job mounts a task's anonymous volume by its name only if a user has asked for that.
 	return v.Entries[0].Path != "" && slices.ContainsFunc(jobs, func(job api.Job) bool {
 		return slices.ContainsFunc(job.Volumes, func(m api.Volume) bool { return m.Source == v.Name && !job.IsAnonymous(m) })
 	})

@@ -192,7 +192,7 @@ func sourceHash(project *compose.Project, file compose.LocalFile) string {
 	return hex.EncodeToString(sum[:6])
 }
 
-// withPermissions follows the hash of a file that has [compose.LocalFile.PassesPermissions].
+// withPermissions is appended to the source hash of a file that has [compose.LocalFile.PassesPermissions].
 const withPermissions = "+p"
 
 // sourcesOf returns [api.DeployedService.Sources] for the named service.
