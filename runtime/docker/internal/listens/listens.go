@@ -1,5 +1,5 @@
 // Package listens finds out on which TCP and UDP ports running containers listen. The kernel reports no such changes, so the package
-// polls /proc/PID/net of each container. That takes no special rights, but the containers must run on this machine.
+// polls each container's network namespace. That takes no special rights, but the containers must run on this machine.
 package listens
 
 import (
@@ -15,7 +15,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime"
@@ -44,6 +43,7 @@ type task struct {
 	startedAt    time.Time
 	firstPoll    time.Time // the task's age counts from here
 	address      netip.Addr
+	counters     counters
 	ports        []uint16  // the TCP ports on which it listens, without those on loopback; sorted; replaced and never changed
 	loopback     int       // how many of its TCP sockets listened on the loopback device at the last full poll
 	sockets      int       // how many TCP sockets listened on any device at the last full poll
@@ -72,7 +72,7 @@ func (s *Tracker) Fill(found []*runtime.Container) {
 		}
 		t := before[c.ID]
 		if t == nil || t.pid != c.PID || !t.startedAt.Equal(c.StartedAt) {
-			t = &task{pid: c.PID, startedAt: c.StartedAt, firstPoll: time.Now(), address: c.Address}
+			t = &task{pid: c.PID, startedAt: c.StartedAt, firstPoll: time.Now(), address: c.Address, counters: openCounters(c.PID)}
 			t.poll(t.firstPoll)
 			s.wake()
 		}
@@ -80,6 +80,12 @@ func (s *Tracker) Fill(found []*runtime.Container) {
 		with := *c // found may be in the cache
 		with.Listens = t.ports
 		found[i] = &with
+	}
+
+	for id, t := range before {
+		if s.tasks[id] != t {
+			t.counters.close()
+		}
 	}
 }
 
@@ -105,6 +111,7 @@ func (s *Tracker) NoteRefused(at netip.AddrPort) {
 
 // Run polls the TCP ports of the tasks until ctx ends, and calls changed when a task listens on other ports than before.
 func (s *Tracker) Run(ctx context.Context, changed func()) {
+	defer s.Fill(nil)
 	for {
 		news, next := s.pollDue(time.Now())
 		if news {
@@ -156,76 +163,66 @@ func (t *task) fullPauseAt(age time.Duration) time.Duration {
 	return fullPause // it has no socket to replace
 }
 
-// poll updates the TCP ports on which the task listens. A full poll reads all sockets, which takes the kernel milliseconds, since it
-// goes through a table of the whole machine. The kernel's counters cost little. So poll skips the full poll for a while if as many
-// sockets are unconnected as listened before: those are nearly always the same ones.
+// poll updates the TCP ports on which the task listens. A full poll reads the sockets, which can take the kernel milliseconds. Its
+// counters cost little. So poll skips the full poll for a while if as many sockets are unconnected as listened before: those are nearly
+// always the same ones.
 func (t *task) poll(now time.Time) {
 	age := now.Sub(t.firstPoll) // not since startedAt: the clock may be set back
 	t.nextPoll = time.Now().Add(timing.OnGrid(pauseAt(age)))
-	folder := "/proc/" + strconv.Itoa(t.pid) + "/net/"
-	if now.Sub(t.lastFullPoll) < t.fullPauseAt(age) && countUnconnected(folder) == t.sockets {
+	if now.Sub(t.lastFullPoll) < t.fullPauseAt(age) && t.counters.unconnected() == t.sockets {
 		return
 	}
-	ports := []uint16{} // nil would mean that nobody knows
-	t.loopback = 0
-	t.sockets = 0
+
+	sockets, err := queryListeners(t.pid)
+	if err != nil { // the agent is not root, or the kernel lacks tcp_diag
+		sockets = readListeners(t.pid)
+	}
+	t.ports, t.loopback = classify(sockets)
+	t.sockets = len(sockets)
 	t.lastFullPoll = now
-	for _, name := range []string{"tcp", "tcp6"} {
-		f, err := os.Open(folder + name)
-		if err != nil {
-			continue // the task has ended, or the machine has no IPv6
-		}
-		some, private, sockets := readListens(f)
-		f.Close()
-		ports = append(ports, some...)
-		t.loopback = t.loopback + private
-		t.sockets = t.sockets + sockets
-	}
-	slices.Sort(ports)
-	t.ports = slices.Compact(ports)
-}
-
-// countUnconnected returns how many TCP sockets of a network namespace are open but not connected: those that listen, and briefly those
-// that open or close a connection. folder is /proc/PID/net/. It returns -1 if the kernel does not say.
-func countUnconnected(folder string) int {
-	_, v4, _ := strings.Cut(readStart(folder+"sockstat"), "\nTCP: inuse ")
-	_, v6, _ := strings.Cut(readStart(folder+"sockstat6"), "TCP6: inuse ")
-	_, tcp, _ := strings.Cut(readStart(folder+"snmp"), "\nTcp: ")
-	heads, values, _ := strings.Cut(tcp, "\nTcp: ")
-	i := slices.Index(strings.Fields(heads), "CurrEstab")
-	numbers := strings.Fields(values)
-	if v4 == "" || i < 0 || i >= len(numbers) {
-		return -1
-	}
-	return firstNumber(v4) + firstNumber(v6) - firstNumber(numbers[i])
-}
-
-// readStart returns the first 4 KiB of a file, which are all of a short one in /proc.
-func readStart(path string) string {
-	fd, err := syscall.Open(path, syscall.O_RDONLY|syscall.O_CLOEXEC, 0) // an os.File would double the system calls
-	if err != nil {
-		return ""
-	}
-	defer syscall.Close(fd)
-	var b [4096]byte
-	n, _ := syscall.Read(fd, b[:])
-	return string(b[:max(n, 0)])
-}
-
-// firstNumber returns the number with which text begins, or 0.
-func firstNumber(text string) int {
-	rest := strings.TrimLeft(text, "0123456789")
-	n, _ := strconv.Atoi(text[:len(text)-len(rest)])
-	return n
 }
 
 // engineDNS is where Docker's own DNS server listens in the network of each container.
 var engineDNS = netip.AddrFrom4([4]byte{127, 0, 0, 11})
 
-// readListens parses /proc/net/tcp or tcp6. It returns the ports of the listening sockets that are not on the loopback device. private
-// counts those that are, except for Docker's DNS server, and sockets counts all that listen. It stops at the first other socket, since
-// the kernel lists the listening ones first.
-func readListens(text io.Reader) (ports []uint16, private, sockets int) {
+// classify returns the sorted ports of the sockets that are not on the loopback device. Loopback counts those that are, except for
+// Docker's DNS server.
+func classify(sockets []netip.AddrPort) (ports []uint16, loopback int) {
+	ports = []uint16{} // nil would mean that nobody knows
+	for _, at := range sockets {
+		switch {
+		case at.Addr() == engineDNS:
+		case at.Addr().IsLoopback():
+			loopback++
+		default:
+			ports = append(ports, at.Port())
+		}
+	}
+
+	slices.Sort(ports)
+	return slices.Compact(ports), loopback
+}
+
+// netFolder returns the directory with the files about a process's network namespace.
+func netFolder(pid int) string { return "/proc/" + strconv.Itoa(pid) + "/net/" }
+
+// readListeners is like queryListeners, and needs no rights. It is slow, because the kernel goes through the connections of the whole
+// machine for each file.
+func readListeners(pid int) (sockets []netip.AddrPort) {
+	for _, name := range []string{"tcp", "tcp6"} {
+		f, err := os.Open(netFolder(pid) + name)
+		if err != nil {
+			continue // the task has ended, or the machine has no IPv6
+		}
+		sockets = append(sockets, parseListeners(f)...)
+		f.Close()
+	}
+	return sockets
+}
+
+// parseListeners returns the listening sockets in /proc/net/tcp or tcp6. It stops at the first other socket, since the kernel lists the
+// listening ones first.
+func parseListeners(text io.Reader) (sockets []netip.AddrPort) {
 	const listen = "0A"
 	lines := bufio.NewScanner(text)
 	lines.Scan() // the heads of the columns
@@ -234,19 +231,11 @@ func readListens(text io.Reader) (ports []uint16, private, sockets int) {
 		if len(f) < 4 || f[3] != listen {
 			break
 		}
-		sockets++
 		address, port, _ := strings.Cut(f[1], ":")
-		at := readAddress(address)
-		n, err := strconv.ParseUint(port, 16, 16)
-		switch {
-		case err != nil, at == engineDNS:
-		case at.IsLoopback():
-			private++
-		default:
-			ports = append(ports, uint16(n))
-		}
+		n, _ := strconv.ParseUint(port, 16, 16) // the kernel's are right
+		sockets = append(sockets, netip.AddrPortFrom(readAddress(address), uint16(n)))
 	}
-	return ports, private, sockets
+	return sockets
 }
 
 // readAddress parses an IP address from /proc/net/tcp or the like, where it is written as hexadecimal 32-bit words in the machine's byte

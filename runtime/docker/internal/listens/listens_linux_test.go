@@ -16,7 +16,7 @@ import (
 func TestPoll(t *testing.T) {
 	testkit.EnterNetwork(t)
 	began := time.Now()
-	polled := &task{pid: syscall.Gettid(), firstPoll: began}
+	polled := &task{pid: syscall.Gettid(), counters: openCounters(syscall.Gettid()), firstPoll: began}
 	polled.poll(began)
 	now := began.Add(time.Minute)
 	polled.poll(now)
@@ -44,7 +44,7 @@ func TestPoll(t *testing.T) {
 func TestOldTask(t *testing.T) {
 	testkit.EnterNetwork(t)
 	now := time.Now()
-	polled := &task{pid: syscall.Gettid(), firstPoll: now.Add(-time.Hour)}
+	polled := &task{pid: syscall.Gettid(), counters: openCounters(syscall.Gettid()), firstPoll: now.Add(-time.Hour)}
 	var want []uint16
 	for _, port := range []uint16{80, 81} {
 		l, err := net.ListenTCP("tcp4", &net.TCPAddr{Port: int(port)})

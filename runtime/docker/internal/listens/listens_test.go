@@ -60,8 +60,9 @@ func TestReadListens(t *testing.T) {
 		ports            []uint16
 		private, sockets int
 	}{{text, []uint16{5432, 8080}, 1, 4}, {text6, []uint16{81}, 2, 3}, {heads, nil, 0, 0}, {"", nil, 0, 0}} {
-		if ports, private, sockets := readListens(strings.NewReader(tt.text)); !slices.Equal(ports, tt.ports) || private != tt.private ||
-			sockets != tt.sockets {
+		all := parseListeners(strings.NewReader(tt.text))
+		ports, private := classify(all)
+		if sockets := len(all); !slices.Equal(ports, tt.ports) || private != tt.private || sockets != tt.sockets {
 			t.Errorf("ports %d, %d private of %d sockets, want %d, %d of %d, in\n%s",
 				ports, private, sockets, tt.ports, tt.private, tt.sockets, tt.text)
 		}

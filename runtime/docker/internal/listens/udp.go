@@ -24,7 +24,7 @@ func (s *Tracker) ListensUDP(at netip.AddrPort) bool {
 			continue
 		}
 		if now := time.Now(); !slices.Contains(t.udpPorts, at.Port()) && now.Sub(t.lastUDPPoll) >= udpPause {
-			t.udpPorts = udpPorts("/proc/" + strconv.Itoa(t.pid) + "/net/")
+			t.udpPorts = udpPorts(netFolder(t.pid))
 			t.lastUDPPoll = now
 		}
 		return slices.Contains(t.udpPorts, at.Port())
