@@ -34,8 +34,8 @@ const (
 	stderr
 )
 
-// A Conn is a message-based connection. One goroutine reads while another writes. Both methods fail when ctx is done. The caller of Read
-// owns the returned message.
+// A Conn is a message-based connection. One goroutine reads while another writes. Both methods fail when ctx is done. A message is valid
+// until the next Read.
 type Conn interface {
 	Read(ctx context.Context) ([]byte, error)
 	Write(ctx context.Context, message []byte) error
@@ -56,6 +56,7 @@ type server struct {
 	ctx     context.Context // cancelled when the connection closes
 	conn    Conn
 	writing sync.Mutex // held while a message is written
+	message []byte     // the buffer for output; guarded by writing
 	input   input
 	control chan api.ExecControl
 }
@@ -159,9 +160,14 @@ type output struct {
 
 // Write blocks until b is written to the connection.
 func (o output) Write(b []byte) (n int, err error) {
+	o.writing.Lock()
+	defer o.writing.Unlock()
+
 	for n < len(b) {
 		data := b[n:min(len(b), n+maxData)]
-		if err := o.write(append([]byte{o.stream}, data...)); err != nil {
+		o.message = append(o.message[:0], o.stream)
+		o.message = append(o.message, data...)
+		if err := o.conn.Write(o.ctx, o.message); err != nil {
 			return n, err
 		}
 		n += len(data)

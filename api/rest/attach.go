@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -56,14 +57,16 @@ func (s *Server) attach(w http.ResponseWriter, r *http.Request) error {
 	}
 	conn.SetReadLimit(attach.MaxMessage)
 
+	socket := &webSocket{Conn: conn}
+
 	// Cancelling a read closes the WebSocket, so a client that loses its rights has to get the reason first.
 	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
 	context.AfterFunc(ctx, func() {
-		webSocket{conn}.sendRefusal(serving, context.Cause(ctx))
+		socket.sendRefusal(serving, context.Cause(ctx))
 		stopServing()
 	})
 
-	err = attach.Serve(serving, webSocket{conn}, func(ctx context.Context, c api.ExecClient) (_ api.ExecEnd, err error) {
+	err = attach.Serve(serving, socket, func(ctx context.Context, c api.ExecClient) (_ api.ExecEnd, err error) {
 		var e api.Exec
 		defer func() {
 			if api.CodeOf(err) == api.Forbidden {
@@ -82,16 +85,25 @@ func (s *Server) attach(w http.ResponseWriter, r *http.Request) error {
 }
 
 // webSocket adapts a WebSocket to attach.Conn. It sends JSON in text messages so that clients can distinguish JSON from output.
-type webSocket struct{ *websocket.Conn }
+type webSocket struct {
+	*websocket.Conn
+	message bytes.Buffer // the last one that was read
+}
 
 // Read implements attach.Conn.
-func (s webSocket) Read(ctx context.Context) ([]byte, error) {
-	_, b, err := s.Conn.Read(ctx)
-	return b, err
+func (s *webSocket) Read(ctx context.Context) ([]byte, error) {
+	_, r, err := s.Reader(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	s.message.Reset()
+	_, err = s.message.ReadFrom(r)
+	return s.message.Bytes(), err
 }
 
 // Write implements attach.Conn.
-func (s webSocket) Write(ctx context.Context, message []byte) error {
+func (s *webSocket) Write(ctx context.Context, message []byte) error {
 	kind := websocket.MessageBinary
 	if len(message) > 0 && message[0] == '{' {
 		kind = websocket.MessageText
@@ -100,7 +112,7 @@ func (s webSocket) Write(ctx context.Context, message []byte) error {
 }
 
 // sendRefusal sends the cause of a cancellation as the command's result, if it is an API error.
-func (s webSocket) sendRefusal(ctx context.Context, cause error) {
+func (s *webSocket) sendRefusal(ctx context.Context, cause error) {
 	refusal, ok := errors.AsType[*api.Error](cause)
 	if !ok {
 		return
@@ -143,10 +155,11 @@ func (c *Client) Exec(ctx context.Context, name string, e api.Exec, x api.ExecCl
 	}
 	defer func() { _ = conn.CloseNow() }()
 	conn.SetReadLimit(attach.MaxMessage)
-	if err := (webSocket{conn}).Write(ctx, command); err != nil {
+	socket := &webSocket{Conn: conn}
+	if err := socket.Write(ctx, command); err != nil {
 		return api.ExecEnd{}, fmt.Errorf("cannot send the command: %w", err)
 	}
-	end, err := attach.Run(ctx, webSocket{conn}, e, x)
+	end, err := attach.Run(ctx, socket, e, x)
 	if err == nil {
 		_ = conn.Close(websocket.StatusNormalClosure, "")
 	}

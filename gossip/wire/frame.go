@@ -7,11 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 )
 
 const (
 	// MaxFrame is the size of the largest frame, in bytes.
 	MaxFrame = 1 << 20
+
+	smallFrame = 64 << 10 // up to this size, the memory for a frame is reserved before its bytes arrive
 
 	maxDepth = 32 // of nested lists and objects
 )
@@ -36,9 +39,12 @@ func ReadFrame(r *bufio.Reader, most Limits) ([]byte, error) {
 	return b, checkJSON(b, most.Elements)
 }
 
-// ReadBytes reads a frame that need not be JSON. Memory is reserved as the bytes arrive, not
-// according to the length that the peer claims.
-func ReadBytes(r *bufio.Reader, most Limits) ([]byte, error) {
+// ReadBytes reads a frame that need not be JSON. The memory for a large frame is reserved as the
+// bytes arrive, not according to the length that the peer claims.
+func ReadBytes(r *bufio.Reader, most Limits) ([]byte, error) { return ReadBytesInto(nil, r, most) }
+
+// ReadBytesInto is like ReadBytes, and reuses the memory of b.
+func ReadBytesInto(b []byte, r *bufio.Reader, most Limits) ([]byte, error) {
 	length, err := binary.ReadUvarint(r)
 	if err != nil {
 		return nil, err
@@ -46,7 +52,17 @@ func ReadBytes(r *bufio.Reader, most Limits) ([]byte, error) {
 	if length > uint64(most.Bytes) {
 		return nil, fmt.Errorf("%w: %d bytes, at most %d are allowed", ErrFrame, length, most.Bytes)
 	}
-	b, err := io.ReadAll(io.LimitReader(r, int64(length)))
+
+	if length <= smallFrame {
+		b = slices.Grow(b[:0], int(length))[:length]
+		_, err := io.ReadFull(r, b)
+		if errors.Is(err, io.EOF) {
+			err = io.ErrUnexpectedEOF
+		}
+		return b, err
+	}
+
+	b, err = io.ReadAll(io.LimitReader(r, int64(length)))
 	if err == nil && uint64(len(b)) < length {
 		err = io.ErrUnexpectedEOF
 	}

@@ -9,7 +9,7 @@
 //
 // Noise encrypts the connections and proves the ID of the peer, so a message never has to say who
 // sent it. The key of the private network is derived from the cluster's secret, and without it a
-// connection fails before the handshake. The private network encrypts everything a second time. A data connection drops
+// connection fails before the handshake. The private network encrypts everything a second time. Each connection drops
 // that cipher after the handshake, and both ends prove within Noise that they have its key.
 //
 // # Streams

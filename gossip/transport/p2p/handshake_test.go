@@ -51,7 +51,7 @@ func TestChoiceOfCiphers(t *testing.T) {
 		"data":                  {data, node, "/orch/noise-only/yamux/1"},
 		"data to two ciphers":   {data, withBothCiphers(t, node), yamux.ID},
 		"data from two ciphers": {withBothCiphers(t, data), node, yamux.ID},
-		"main":                  {config(crypto.Ed25519), node, yamux.ID},
+		"main":                  {config(crypto.Ed25519), node, "/orch/noise-only/yamux/1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			from, to := p2ptest.Open(t, c.from), p2ptest.Open(t, c.to)

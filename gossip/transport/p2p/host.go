@@ -156,10 +156,7 @@ func (cfg *Config) addTransport(s *swarm.Swarm) error {
 		}
 		return s.AddTransport(cfg.Transport(up, cfg.Limits))
 	}
-	muxers = append(muxers, upgrader.StreamMuxer{ID: noiseOnly, Muxer: muxer})
-	if IsData(s.LocalPeer()) {
-		slices.Reverse(muxers) // the order of the host that dials decides
-	}
+	muxers = slices.Insert(muxers, 0, upgrader.StreamMuxer{ID: noiseOnly, Muxer: muxer}) // the order of the host that dials decides
 	security, err := noise.New(noise.ID, cfg.Key, muxers)
 	if err != nil {
 		return err

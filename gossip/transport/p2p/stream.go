@@ -25,6 +25,8 @@ type Stream struct {
 	limits wire.Limits
 	in     *bufio.Reader
 	out    msgio.WriteCloser
+
+	borrowed []byte // see BorrowBytes
 }
 
 // NewStream returns a Stream on s. The limits apply to the frames that it reads.
@@ -53,6 +55,12 @@ func (s *Stream) SendBytes(b []byte) error { return s.out.WriteMsg(b) }
 
 // NextBytes reads a frame that need not be JSON.
 func (s *Stream) NextBytes() ([]byte, error) { return wire.ReadBytes(s.in, s.limits) }
+
+// BorrowBytes is like NextBytes, but the result is valid only until the next call.
+func (s *Stream) BorrowBytes() (_ []byte, err error) {
+	s.borrowed, err = wire.ReadBytesInto(s.borrowed, s.in, s.limits)
+	return s.borrowed, err
+}
 
 // Receive reads a frame into v. It ignores fields that v does not have, because a later release may
 // have added them.
