@@ -49,6 +49,9 @@ type Usage struct {
 	tasks     map[string]peakHold // by container
 	other     peakHold
 	cpu       cpuHistory
+
+	excess       api.Bytes // the last result of unrecordedExcess
+	excessInputs excessInputs
 }
 
 // peakHold smooths a series of measurements: the recorded value rises immediately, but falls only after shrinkAfter.
@@ -93,6 +96,7 @@ func (h *peakHold) reset() { *h = peakHold{} }
 func (u *Usage) NoteMemory(sample world.MemorySample, now time.Time) {
 	u.sample = sample
 	u.sampledAt = now
+	u.excessInputs = excessInputs{} // two samples can have the same time
 	if !u.phase.isOperating() {
 		return
 	}
@@ -150,7 +154,28 @@ func (u *Usage) memoryUse(now time.Time) bidding.Use {
 	sample := u.MemorySample(now)
 
 	// Start with the excess that the table shows, and add what the sample shows beyond that.
-	excess := u.index.Reserved[u.cfg.ID].ExcessMemory
+	excess := u.index.Reserved[u.cfg.ID].ExcessMemory + u.unrecordedExcess(sample)
+	return bidding.Use{Excess: excess, Other: sample.UsedOutside(u.cfg.Capacity.Memory)}
+}
+
+// excessInputs identifies the state from which [Usage.unrecordedExcess] is computed.
+type excessInputs struct {
+	sampledAt time.Time
+	samples   int // drops to 0 when the sample expires
+	listedAt  time.Time
+	recorded  api.Bytes
+}
+
+// unrecordedExcess returns how much more memory the sample shows than the reservations and the table do. Each bid needs the sum, so it is
+// cached.
+func (u *Usage) unrecordedExcess(sample world.MemorySample) (excess api.Bytes) {
+	inputs := excessInputs{
+		sampledAt: u.sampledAt, samples: len(sample.Tasks), listedAt: u.machine.listing.At, recorded: u.index.Reserved[u.cfg.ID].ExcessMemory,
+	}
+	if inputs == u.excessInputs {
+		return u.excess
+	}
+
 	for i := range u.machine.listing.Containers {
 		container := &u.machine.listing.Containers[i]
 		if container.State == runtime.Exited {
@@ -162,7 +187,9 @@ func (u *Usage) memoryUse(now time.Time) bidding.Use {
 			excess += max(0, measured-u.accountedMemory(container))
 		}
 	}
-	return bidding.Use{Excess: excess, Other: sample.UsedOutside(u.cfg.Capacity.Memory)}
+
+	u.excess, u.excessInputs = excess, inputs
+	return excess
 }
 
 // accountedMemory returns the larger of a container's reservation and the usage that the table records for it.

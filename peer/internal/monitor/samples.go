@@ -18,14 +18,14 @@ import (
 const (
 	growthTime   = 30 * time.Second // how long a task is new
 	growthPause  = 2 * time.Second  // at least
-	growthFactor = 100
+	growthFactor = 400
 	steadyPause  = 10 * time.Second // at least
 	steadyFactor = 5000
 	longestPause = time.Minute
 )
 
 // manySettled is the number of tasks that are not new above which the frequent samples skip them.
-const manySettled = 50
+const manySettled = 3
 
 // firstSampleWait limits how long the first sample delays a node's start.
 const firstSampleWait = 2 * time.Second
