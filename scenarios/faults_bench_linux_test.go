@@ -20,7 +20,8 @@ type siteFault struct {
 	systemd  bool // the machines boot with systemd
 	loopDisk bool // the last machine has a disk that may be broken
 	pooled   bool // the client keeps one connection, and never times out
-	siblings bool // the site has a domain, a second replica on m3, and takes 0.3 s to respond
+	domain   bool // the site has a domain instead of an ingress port
+	siblings bool // the site has a second replica on m3, and takes 0.3 s to respond
 	registry bool // the site's image comes from a registry
 	orchOnly bool
 
@@ -38,12 +39,13 @@ var siteFaults = []siteFault{
 	{name: "sigterm-then-off", machines: 3, orchOnly: true, inject: stopAgentAndCut},
 	{name: "pooled-connection", machines: 3, pooled: true, inject: cutSecond, cause: secondUnreachable},
 	{name: "broken-link", machines: 3, inject: breakLink, cause: "m[12] .*connection.* m[12]"},
+	{name: "new-address", machines: 3, domain: true, orchOnly: true, prepare: pinSite, inject: renumberSecond},
 	{name: "hung-disk", machines: 3, loopDisk: true, inject: freezeDiskAndCut, cause: "disk of node m3 is not responding", check: thawDisk},
 	{name: "bad-update", machines: 3, prepare: beginBadUpdate, inject: cutSecond, cause: secondUnreachable},
 	{name: "lost-network", machines: 3, inject: detachContainers, cause: "m2 have lost their network", check: restartEngine},
 	{name: "registry-down", machines: 3, registry: true, orchOnly: true, prepare: loseRegistry, inject: cutSecond, cause: secondUnreachable},
 	{name: "four-of-five", machines: 5, inject: cutAllButFirst, cause: "can reach [01] of the 4 other nodes"},
-	{name: "replica-500", machines: 3, siblings: true, inject: failOneReplica, cause: "is responding with status 5xx"},
+	{name: "replica-500", machines: 3, domain: true, siblings: true, inject: failOneReplica, cause: "is responding with status 5xx"},
 	{
 		name: "read-only-disk", machines: 2, loopDisk: true, orchOnly: true,
 		prepare: runLoneWorker, inject: abortDisk, cause: "disk of node m2 rejects writes",
@@ -169,6 +171,14 @@ func stopAgentAndCut(r *faultRig) {
 func breakLink(r *faultRig) {
 	r.machines[0].must("iptables -I INPUT -j DROP -s " + r.hosts[1].addr)
 	r.machines[1].must("iptables -I INPUT -j DROP -s " + r.hosts[0].addr)
+}
+
+// pinSite keeps the site on m2, as a volume would. A spare would otherwise hide how long that node is unreachable.
+func pinSite(r *faultRig) { r.machines[0].must("orch update site --constraint node.name==m2") }
+
+// renumberSecond gives m2 another address on the same LAN, as a DHCP server may.
+func renumberSecond(r *faultRig) {
+	r.machines[1].must("ip addr flush dev eth0 && ip addr add " + swarmAddr(50) + "/24 dev eth0 && ip route replace default dev eth0")
 }
 
 // freezeDiskAndCut hangs the disk of m3, and cuts the power of m2 half a minute later. The new

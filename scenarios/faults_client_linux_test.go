@@ -52,8 +52,10 @@ func newSiteClient(b *testing.B, f siteFault, namespace, entry string) *siteClie
 		transport.MaxConnsPerHost = 1
 		c.http.Timeout = 0
 	}
-	if f.siblings {
+	if f.domain {
 		c.port = "80"
+	}
+	if f.siblings {
 		c.path = "/?wait=300ms"
 	}
 	return c

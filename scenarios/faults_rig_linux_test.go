@@ -65,7 +65,7 @@ func newFaultRig(b *testing.B, f siteFault, swarm bool) *faultRig {
 	if swarm {
 		r.formSwarm()
 	}
-	r.runSite(f.siblings)
+	r.runSite(f)
 	return r
 }
 
@@ -142,10 +142,13 @@ func (r *faultRig) formSwarm() {
 }
 
 // runSite starts the site on m2, or on m2 and m3, without a constraint that would keep it there.
-func (r *faultRig) runSite(siblings bool) {
+func (r *faultRig) runSite(f siteFault) {
 	replicas, publish := 1, "--ingress 8080:80"
-	if siblings {
-		replicas, publish = 2, "--domain "+siteDomain+":80,http,allow=all"
+	if f.siblings {
+		replicas = 2
+	}
+	if f.domain {
+		publish = "--domain " + siteDomain + ":80,http,allow=all"
 	}
 
 	for i, h := range r.hosts {

@@ -104,7 +104,8 @@ type connector struct {
 	wake        chan struct{}
 	router      *routes.Router // may be nil; set before run
 
-	closeDeadData func(peer.ID) // for a member that has died or changed its address; set before run
+	closeDeadData func(peer.ID)      // for a member that has died or changed its address; set before run
+	noteConn      func(network.Conn) // for each new connection; set before run
 
 	mu        sync.Mutex // guards plan and addresses
 	plan      connectPlan
@@ -125,7 +126,8 @@ func newConnector(h host.Host, log logrus.FieldLogger, alive func() map[string]m
 func (c *connector) run(ctx context.Context) {
 	c.plan.waits = c.router.CannotDialUs
 	lost := func(network.Network, network.Conn) { wakeUp(c.wake) }
-	bundle := &network.NotifyBundle{DisconnectedF: lost}
+	opened := func(_ network.Network, conn network.Conn) { c.noteConn(conn) }
+	bundle := &network.NotifyBundle{ConnectedF: opened, DisconnectedF: lost}
 	c.host.Network().Notify(bundle)
 	defer c.host.Network().StopNotify(bundle)
 	var wg sync.WaitGroup
