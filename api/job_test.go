@@ -98,7 +98,7 @@ func TestInvalidJobs(t *testing.T) {
 		fields string // the pointers, in order
 	}{
 		{"zero value", func(j *api.Job) { *j = api.Job{} }, api.Invalid,
-			"#/name #/type #/driver #/restart/policy #/start_timeout #/max_parallel #/on_partition #/pull"},
+			"#/name #/type #/driver #/restart/policy #/start_timeout #/on_partition #/pull"},
 		{"no name", func(j *api.Job) { j.Name = "" }, api.Invalid, "#/name"},
 		{"a path", func(j *api.Job) { j.Name = "../../etc" }, api.Invalid, "#/name"},
 		{"a dot", func(j *api.Job) { j.Name = "web.0" }, api.Invalid, "#/name"},
@@ -175,7 +175,7 @@ func TestInvalidJobs(t *testing.T) {
 			j.StopTimeout, j.StartTimeout, j.FailoverAfter = math.MaxInt64, math.MaxInt64, math.MaxInt64
 		}, api.Invalid, "#/stop_timeout #/start_timeout #/failover_after"},
 		{"no start", func(j *api.Job) { j.StartTimeout = 0 }, api.Invalid, "#/start_timeout"},
-		{"no moves", func(j *api.Job) { j.MaxParallel = 0 }, api.Invalid, "#/max_parallel"},
+		{"negative parallelism", func(j *api.Job) { j.MaxParallel = -1 }, api.Invalid, "#/max_parallel"},
 		{"odd partition", func(j *api.Job) { j.OnPartition = "panic" }, api.Invalid, "#/on_partition"},
 		{"odd pull", func(j *api.Job) { j.Pull = "daily" }, api.Invalid, "#/pull"},
 		{"too large", func(j *api.Job) { j.Command = slices.Repeat([]string{strings.Repeat("x", 32<<10)}, 9) }, api.TooLarge, ""},

@@ -311,7 +311,7 @@ func (e *endpoint) newRequest(ctx context.Context, q request, token string) (*ht
 		if err != nil {
 			return nil, fmt.Errorf("cannot encode the request: %w", err)
 		}
-		body = bytes.NewReader(b)
+		body = bytes.NewReader(api.WithoutDefaultPace(b))
 	}
 	if q.archive != nil {
 		body = io.NopCloser(q.archive) // the next endpoint needs it if this one cannot be reached

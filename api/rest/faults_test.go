@@ -17,7 +17,7 @@ func TestAllFaultsAtOnce(t *testing.T) {
 		at   string // pointers, in order
 	}{
 		{`{"name":"../x","image":"x","replicas":"3","pull":"maybe"}`, api.BadRequest, "#/replicas #/name #/pull"},
-		{`{"name":"web","image":"x","replcas":3,"max_parallel":0}`, api.UnknownField, "#/replcas #/max_parallel"},
+		{`{"name":"web","image":"x","replcas":3,"max_parallel":-1}`, api.UnknownField, "#/replcas #/max_parallel"},
 		{`{"name":"web","image":7,"zzz":1,"project":{},"pull":"x"}`, api.BadRequest, "#/image #/project #/zzz #/pull"},
 		{`{"name":"web","driver":"process","command":["",1]}`, api.BadRequest, "#/command/1"},
 		{`{"name":"web","image":"x","project":{},"replicas":-1}`, api.Invalid, "#/project #/replicas"},

@@ -25,6 +25,10 @@ type Trial struct {
 	created []int          // the slots without a task that are still to be auctioned
 	moved   []int          // likewise, the slots whose task is replaced
 
+	replaced int  // how many of those have been placed
+	inBatch  bool // the current auction is that of a batch that has grown by default
+	isTight  bool // such a batch has not fitted, so the update goes on one task at a time
+
 	assumed map[api.TaskID]api.AssumedTask
 	volumes map[string]api.NodeID // the nodes of the volumes that the placed tasks mount
 
@@ -135,6 +139,10 @@ func (t *Trial) noteResult(result bidding.Result) {
 	spec := &t.job.Spec
 	for _, placed := range result.Placed {
 		done[placed.Slot] = true
+		if slices.Contains(t.moved, placed.Slot) {
+			t.replaced++
+		}
+
 		task := t.job.Slot(placed.Slot).String()
 		t.Assume(assumedOn(placed.Node, task, spec))
 		for _, name := range spec.BindingVolumes(placed.Slot) {
@@ -193,6 +201,7 @@ func (au *Auctioneer) trialLot(w *world.World, job *record.Job, slots []int) bid
 
 // nextSlots returns the slots of the next auction, and the node to which an assumed task ties them, if any.
 func (t *Trial) nextSlots(w *world.World, atOnce bool) (slots []int, followed api.NodeID) {
+	t.inBatch = false
 	switch {
 	case atOnce:
 		return slices.Concat(t.created, t.moved), ""
@@ -200,7 +209,11 @@ func (t *Trial) nextSlots(w *world.World, atOnce bool) (slots []int, followed ap
 		slots = plan.FirstAuctionOf(w, t.job, t.created)
 	default:
 		slots = plan.FirstAuctionOf(w, t.job, t.moved)
-		slots = slots[:min(len(slots), max(1, t.job.Spec.MaxParallel))]
+		if t.isTight {
+			slots = slots[:1]
+		}
+		slots = slots[:min(len(slots), plan.BatchSizeAfter(w, t.job, t.replaced))]
+		t.inBatch = len(slots) > t.job.Spec.Parallelism()
 	}
 
 	followed = t.followedNode(w, slots[0])

@@ -37,6 +37,12 @@ func (au *Auctioneer) AssumeEarlierRuns(t *Trial, tasks []api.AssumedTask, now t
 // EndTrialLot notes the result of the auction that [Auctioneer.NextTrialLot] has prepared. It returns that result without the slots
 // that get another auction, and by slot what has to happen before a placed task starts.
 func (au *Auctioneer) EndTrialLot(t *Trial, result bidding.Result, now time.Time) (bidding.Result, map[int]*reason.Reason) {
+	stopsFirst := slices.ContainsFunc(result.Placed, func(placed bidding.Placed) bool { return placed.StopFirst })
+	if t.inBatch && (stopsFirst || len(result.Unplaced) > 0) {
+		t.isTight = true
+		return bidding.Result{}, nil
+	}
+
 	w := au.view(now)
 	notes := map[int]*reason.Reason{}
 	for _, placed := range result.Placed {
@@ -102,7 +108,7 @@ func (t *Trial) describeStart(w *world.World, placed bidding.Placed) *reason.Rea
 	if task == nil || !stopsFirst || !slices.Contains(t.moved, placed.Slot) {
 		return nil
 	}
-	if overlapOf(w, t.job, task) == (world.Overlap{}) {
+	if overlapOf(w, t.job, task, false) == (world.Overlap{}) {
 		return reason.New(reason.WouldStopFirst)
 	}
 

@@ -36,12 +36,21 @@ func (s *Sim) accepted(a, from *agent, recs []gossip.Record) {
 		return
 	}
 	name := keyOf(recs[0]).Job
-	if j := a.core.Table.Job(name); s.plan.serialized && !s.sparedJobs[name] && s.inMotion(j) > j.Spec.MaxParallel {
+	if j := a.core.Table.Job(name); s.plan.serialized && !s.sparedJobs[name] && s.inMotion(j) > largestBatch(j) {
 		s.violate("pace", "%d slots of %s move at once", s.inMotion(j), j.Spec.Name)
 	}
 	if ledger, _ := a.core.Ledger.Committed(); ledger.Free().CPUs < 0 || ledger.Free().Memory < 0 {
 		s.violate("overcommit", "%s has accepted more tasks than it has room for", a.host.name)
 	}
+}
+
+// largestBatch returns how many tasks of the job may be replaced at once. Only an update of the default pace may exceed its parallelism.
+func largestBatch(j *record.Job) int {
+	isUpdated := j.Previous != nil && j.Previous.TemplateHash(0) != j.Spec.TemplateHash(0)
+	if isUpdated && j.Spec.MaxParallel == 0 && !j.Spec.StopFirst() {
+		return max(1, j.Replicas()/2)
+	}
+	return j.Spec.Parallelism()
 }
 
 // inMotion counts the slots of a job that run while another node has accepted them.

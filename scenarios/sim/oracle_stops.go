@@ -94,7 +94,7 @@ func (s *Sim) checkKeepsReady(h *host, c *runtime.Container) {
 	job := s.latest(c.Labels.Job)
 	want := job.Spec.Replicas
 	if job.Spec.StopFirst() {
-		want -= job.Spec.MaxParallel
+		want -= job.Spec.Parallelism()
 	}
 
 	ready := 0

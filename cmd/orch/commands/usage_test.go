@@ -112,7 +112,7 @@ func TestBadCommandLines(t *testing.T) {
 		{"run --stop-timeout soon nginx", "expected a duration"},
 		{"run --stop-timeout=-5s nginx", "must not be negative"},
 		{"run --stop-timeout 2h nginx", "stop_timeout: must be from 0s to 1h0m0s"},
-		{"run --max-parallel 0 nginx", "max_parallel: must be from 1"},
+		{"run --max-parallel -1 nginx", "max_parallel: must be from 0"},
 		{"run --on-partition panic nginx", `on_partition: "panic" must be one of replace, freeze`},
 		{"run --pull often nginx", `pull: "often" must be one of missing, always, never`},
 		{"run -o yaml nginx", `-o "yaml": must be one of table, wide, json`},

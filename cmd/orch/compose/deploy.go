@@ -104,6 +104,9 @@ func (p part) updates() {
 		return
 	}
 	u := p.Deploy.UpdateConfig
+	if u.Delay != 0 {
+		p.job.MaxParallel = 1 // the user wants a slow update, and Swarm replaces one task at a time
+	}
 	if u.Parallelism != nil {
 		p.job.MaxParallel = int(min(*u.Parallelism, api.MaxReplicas))
 		if *u.Parallelism == 0 { // all at once

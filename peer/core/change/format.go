@@ -34,6 +34,21 @@ func (e *Editor) checkFormat(old, next *record.Job, now time.Time) error {
 		WithHint(reason.TryUpgrade, name)
 }
 
+// withReadablePace returns spec with a pace that all members can roll back to. A node of 0.9.0 would write an invalid job if it restored
+// a previous version that has the default.
+func (e *Editor) withReadablePace(spec api.Job, now time.Time) api.Job {
+	if spec.MaxParallel == 0 && memberLackingFormat(e.World(now).Nodes, api.FormatSeven) != nil {
+		return withFixedPace(spec)
+	}
+	return spec
+}
+
+// withFixedPace returns spec as a node of 0.9.0 sees it. A request is identified by that form, so that it can be retried at any node.
+func withFixedPace(spec api.Job) api.Job {
+	spec.MaxParallel = spec.Parallelism()
+	return spec
+}
+
 // memberLackingFormat returns a member that is known not to read the format, or nil. A member that has been down since this node started
 // has no tags, and does not count: a power cut must not block writes in a cluster that is fully upgraded.
 func memberLackingFormat(nodes map[api.NodeID]*world.Node, format int) *world.Node {

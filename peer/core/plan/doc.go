@@ -37,7 +37,7 @@
 //
 // # Planned replacements
 //
-// Updates, drains and changed placement rules differ only in their [world.Cause]. A job replaces at most MaxParallel tasks at a time,
+// Updates, drains and changed placement rules differ only in their [world.Cause]. A job replaces at most [BatchSize] tasks at a time,
 // and a slot counts until its new task is as ready as the old one was, see [record.Readiness]. Nodes that send volumes keep the same
 // pace through [MayMigrate]. A replacement that may begin has a place in the queue of every node, see [TurnUpdates]. If the old
 // instance can keep serving, the new task is monitored first, see [IsMonitoredMove]. A single worker stops first, and its new task is

@@ -120,7 +120,7 @@ func unservedAuction(w *world.World, job *record.Job, slots []int) *action.Aucti
 // replacementAuction returns an auction for the next tasks that have to be replaced for the given cause, or nil if none
 // may be replaced now.
 func replacementAuction(w *world.World, job *record.Job, slots *tally, cause world.Cause) *action.Auction {
-	limit := job.Spec.MaxParallel
+	blocked := 0 // how many places in the batch are taken by tasks that wait or fail
 	bySlot := map[int]replacement{}
 	var candidates []int
 	for _, r := range slots.replace {
@@ -131,7 +131,7 @@ func replacementAuction(w *world.World, job *record.Job, slots *tally, cause wor
 		// A slot that no node has accepted lets the next one try, unless it expects capacity.
 		memory := w.SlotMemoryOf(r.task.Key)
 		if memory.BlockedMove.AwaitsCapacity && w.Now.Before(memory.MoveRetryAt) {
-			limit--
+			blocked++
 		}
 		bySlot[r.task.Key.Slot] = r
 		candidates = append(candidates, r.task.Key.Slot)
@@ -144,11 +144,11 @@ func replacementAuction(w *world.World, job *record.Job, slots *tally, cause wor
 		if job.Spec.Update.Paused || w.WhyNoSecret(job) != nil {
 			return nil
 		}
-		limit -= max(0, slots.failing-job.Spec.MayFail(slots.desired)) // the failures beyond the job's tolerance
+		blocked += max(0, slots.failing-job.Spec.MayFail(slots.desired)) // the failures beyond the job's tolerance
 	}
 
 	p := paceOf(w, job, cause)
-	allowance := func(slot int) int { return limit - len(p.ahead(w, job, bySlot[slot])) }
+	allowance := func(slot int) int { return p.limit - blocked - len(p.ahead(w, job, bySlot[slot])) }
 	candidates = slices.DeleteFunc(candidates, func(slot int) bool { return allowance(slot) <= 0 })
 
 	var due []int

@@ -89,8 +89,9 @@ func IsMonitoredMove(w *world.World, job *record.Job, task *record.Assignment) b
 	return task.Good() && w.Condition(job, task.Key) == world.Served && replacementOf(w, job, task).cause == world.CauseEviction
 }
 
-// A pace lists the tasks of a job that count against its MaxParallel.
+// A pace lists the tasks of a job that count against its batch size.
 type pace struct {
+	limit    int              // see [BatchSize]
 	starting []record.SlotKey // they are starting or stopping, and hold back every replacement
 	unready  []record.SlotKey // they hold back the replacement of tasks that work; sorted
 	all      []record.SlotKey // starting, and then unready
@@ -98,7 +99,7 @@ type pace struct {
 
 // paceOf returns the tasks that hold back the job's replacements with the given cause.
 func paceOf(w *world.World, job *record.Job, cause world.Cause) pace {
-	var p pace
+	p := pace{limit: BatchSize(w, job, cause)}
 	for slot := range w.DesiredSlots(job) {
 		task := w.AssignmentOf(job.Slot(slot))
 		if task == nil || task.AwaitsTwin() {
@@ -162,7 +163,7 @@ func isOnTrial(w *world.World, job *record.Job, task *record.Assignment, next wo
 	return next != world.CauseUpdate && awaitsCheck && !w.IsOverdue(job, task)
 }
 
-// ahead returns the tasks that count against MaxParallel before the replacement may begin.
+// ahead returns the tasks that count against the limit before the replacement may begin.
 func (p pace) ahead(w *world.World, job *record.Job, r replacement) []record.SlotKey {
 	_, isUnready := slices.BinarySearchFunc(p.unready, r.task.Key, record.SlotKey.Compare)
 	if len(p.unready) == 0 || isUnready || isUrgent(w, job, r) {
@@ -221,7 +222,7 @@ func MayMigrate(w *world.World, move action.Migrate) bool {
 		for _, own := range move.Slots {
 			delete(ahead, own)
 		}
-		if len(ahead) >= max(1, job.Spec.MaxParallel) {
+		if len(ahead) >= job.Spec.Parallelism() {
 			return false
 		}
 	}

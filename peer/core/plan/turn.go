@@ -61,7 +61,7 @@ func addTurns(w *world.World, job *record.Job, turns map[record.SlotKey]world.Tu
 			paces[cause] = paceOf(w, job, cause)
 		}
 		ahead := paces[cause].ahead(w, job, replacement{task: task, cause: cause})
-		if len(ahead)+queued < job.Spec.MaxParallel {
+		if len(ahead)+queued < paces[cause].limit {
 			queued++
 			turns[task.Key] = turn
 		} else if len(ahead) > 0 && cause != world.CauseUpdate {

@@ -64,6 +64,9 @@ type Overlap struct {
 	Epoch uint64 // the attempt to replace
 	Hash  string // the template hash of the replacement
 	State OverlapState
+
+	InBatch    bool // the last auction was one of a batch that had grown by default
+	WaitsAlone bool // such an auction has found no node, so the update replaces one task at a time until this one is done
 }
 
 // An OverlapState says whether an auction may stop the old instance first, and why.

@@ -191,9 +191,9 @@ var options = []option{
 	parsedFlag("no-healthcheck", false, "disable all health checks\nthis includes the image's", (*Flags).disableHealthcheck),
 
 	// How tasks are replaced. The names with update are those of docker service.
-	flag("max-parallel", 1, "tasks replaced at once",
+	flag("max-parallel", 0, "tasks replaced at once\nwith 0, an update replaces one task first, and then growing batches",
 		func(j *api.Job, v int) { j.MaxParallel = v }),
-	flag("update-parallelism", 1, "same as --max-parallel\n0 replaces all tasks at once",
+	flag("update-parallelism", 0, "same as --max-parallel\nhere, 0 replaces all tasks at once",
 		func(j *api.Job, v int) { j.MaxParallel = cmp.Or(v, api.MaxReplicas) }),
 	flag("update-monitor", Seconds(api.DefaultMonitor),
 		"time to monitor each new task\nit must stay running and healthy this long before the old task stops and the update continues",
