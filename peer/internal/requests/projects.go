@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/consistency"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/deploys"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 var _ api.Deployer = (*Requests)(nil) // the server of the API looks for it
@@ -77,12 +79,26 @@ func (rq *Requests) LockProject(ctx context.Context, project string, r api.LockR
 		return lock, err
 	}
 	r.By = cmp.Or(api.CallerOf(ctx).Name, r.By)
-	err = rq.editProject(ctx, project, func(e *deploys.Edit) error {
+	request := func(e *deploys.Edit) error {
 		lock = e.Lock(r)
 		return nil
-	})
+	}
+
+	err = rq.editProject(ctx, project, request)
+	isOrdered := consistency.ReportOf(ctx).Outcome().Unordered == ""
+	if err != nil || isOrdered || r.Action != api.LockTake || !lock.Granted {
+		return lock, err
+	}
+
+	// Without the arbiters, another node may have granted the lock too. A renewal shows which grant has won.
+	timing.Sleep(ctx, propagationTime)
+	r.Action = api.LockRenew
+	err = rq.editProject(ctx, project, request)
 	return lock, err
 }
+
+// propagationTime is how long a competing grant of a project's lock may take to arrive.
+const propagationTime = 200 * time.Millisecond
 
 // BeginRelease begins the next release of a project, see api.Deployer.
 func (rq *Requests) BeginRelease(ctx context.Context, project string, b api.ReleaseBegin) (api.ProjectRelease, error) {

@@ -3,9 +3,11 @@ package clitest
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
 // PushImage has one node get the image app:1, and another one fail unless only n2 is asked.
@@ -56,6 +58,10 @@ func (f *Fake) Logs(ctx context.Context, names []string, o api.LogOptions, each 
 }
 
 func (f *Fake) Events(_ context.Context, filter api.EventFilter, each func(api.Event) error) error {
+	if slices.Equal(filter.Types, progress.FeedTypes) {
+		return nil // the waits then poll, and the scripts of the tests count polls
+	}
+
 	f.did("events %+v", filter)
 	for _, e := range f.EventList {
 		if err := each(e); err != nil {

@@ -205,7 +205,7 @@ func (s runStep) run(ctx context.Context, in invocation) error {
 		Session: in.session, Results: output.NamesTo(env.Stdout),
 		Spec: o.Flags(env.LookupEnv), Words: s.command, Like: &s.like, WithoutData: s.withoutData,
 		Detach: s.streams.detach, Stdin: s.streams.stdin, TTY: s.streams.tty, TTYChosen: true,
-		Timeout: progress.Timeout{Limit: jobops.DefaultRunTimeout}, Stable: jobops.DefaultStable,
+		Timeout: progress.Timeout{Limit: jobops.DefaultRunTimeout}, Stable: progress.DefaultStable,
 	}
 	return request.Do(ctx)
 }

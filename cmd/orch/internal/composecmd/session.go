@@ -44,7 +44,7 @@ func (s *session) register(f *pflag.FlagSet) {
 	f.StringArrayVar(&s.source.EnvFiles, "env-file", nil, "read Compose variables from `FILE` instead of .env")
 	f.BoolVar(&s.dryRun, "dry-run", false, "show what would be done, without changing anything")
 	f.StringVar(&s.ansi, "ansi", "", "`WHEN` to colour and redraw: auto, always or never")
-	f.StringVar(&s.progress, "progress", "", "progress `MODE` of builds: auto, tty, plain, json or quiet; only auto and tty redraw")
+	cli.ProgressFlag(f, &s.progress)
 	f.Int("parallel", -1, "")
 	f.Lookup("parallel").Hidden = true
 	cosmetic(f, "compatibility", "all-resources", "no-ansi", "verbose")
@@ -68,12 +68,12 @@ func (s *session) command(cmd *cobra.Command, run func(cmd *cobra.Command, args 
 
 func (s *session) begin(cmd *cobra.Command) (err error) {
 	s.ansi = cmp.Or(s.ansi, s.env.Getenv("COMPOSE_ANSI"), "auto")
-	s.progress = cmp.Or(s.progress, s.env.Getenv("COMPOSE_PROGRESS"), "auto")
 	if err := cli.CheckChoice("--ansi", s.ansi, "auto", "always", "never"); err != nil {
 		return err
 	}
 
-	if err := cli.CheckChoice("--progress", s.progress, "auto", "tty", "plain", "quiet", "json"); err != nil {
+	s.progress, err = cli.ApplyProgress(s.env, s.progress)
+	if err != nil {
 		return err
 	}
 	if s.ansi != "auto" {
@@ -82,9 +82,8 @@ func (s *session) begin(cmd *cobra.Command) (err error) {
 		}
 	}
 
-	if s.ansi == "never" || s.progress != "auto" && s.progress != "tty" {
-		isTerminal := s.env.IsTerminal
-		s.env.IsTerminal = func(stream any) bool { return stream != s.env.Stderr && isTerminal(stream) }
+	if s.ansi == "never" {
+		cli.StopRedrawing(s.env)
 	}
 
 	if list := s.env.Getenv("COMPOSE_ENV_FILES"); list != "" && len(s.source.EnvFiles) == 0 {

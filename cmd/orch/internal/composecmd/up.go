@@ -44,7 +44,7 @@ func newUpCommand(s *session) *cobra.Command {
 including services that were already running. With -d, they run in the background.
 
 Unlike docker compose, up waits until the services are running, and exits with code 6 if one fails.
-It rebuilds an image whenever its files have changed, and replaces tasks one at a time.
+It rebuilds an image whenever its files have changed, and replaces tasks in a rolling update.
 
 With -V, all tasks of a service with anonymous volumes stop before the new ones start. The old
 volumes can be restored for 24 hours: see orch volume restore.

@@ -101,5 +101,7 @@ func ReadList[T any](ctx context.Context, c Client, path string, keep func(T) bo
 
 // NewWaiter returns a waiter that polls c and prints progress to stderr. A timeout of 0 waits for ever.
 func NewWaiter(env *Env, c Client, timeout time.Duration) *progress.Waiter {
-	return &progress.Waiter{Service: c, Stderr: env.Stderr, Redraw: CanRedraw(env, env.Stderr), Now: env.Now, Timeout: timeout}
+	return &progress.Waiter{
+		Service: c, Stderr: env.Stderr, Redraw: CanRedraw(env, env.Stderr), Quiet: env.Quiet, Now: env.Now, Timeout: timeout,
+	}
 }

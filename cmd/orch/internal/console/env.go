@@ -29,6 +29,9 @@ type Env struct {
 	Connect   func(endpoints []string, token string) (Client, error) // makes the client of the API; nil makes an HTTP client
 	AgentFile string                                                 // overrides the path that AgentEnvFile returns
 
+	// Quiet leaves out progress. Warnings, failures and results are still printed.
+	Quiet bool
+
 	// NoCompletion leaves out shell completion. Cobra never frees a flag that has one, nor the Env of its command.
 	NoCompletion bool
 
@@ -59,7 +62,7 @@ func (env *Env) WithStderr(w io.Writer) *Env {
 	return &Env{
 		Stdin: env.Stdin, Stdout: env.Stdout, Stderr: w,
 		Getenv: env.Getenv, Environ: env.Environ, IsTerminal: env.IsTerminal, Now: env.Now, Version: env.Version,
-		Notify: env.Notify, Connect: env.Connect, AgentFile: env.AgentFile, NoCompletion: env.NoCompletion,
+		Notify: env.Notify, Connect: env.Connect, AgentFile: env.AgentFile, Quiet: env.Quiet, NoCompletion: env.NoCompletion,
 		hints: env.hints, parent: env,
 	}
 }

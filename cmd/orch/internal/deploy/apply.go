@@ -32,8 +32,10 @@ type applier struct {
 type rollout struct {
 	compose.Service
 	started        chan struct{} // closed when all tasks run, healthy or not
+	healthy        chan struct{} // closed when all tasks are healthy, although they may still be monitored
 	done           chan struct{} // closed when the rollout has succeeded or failed
 	err            error         // why it failed; valid once done is closed
+	watch          *progress.Job // nil until the dependencies are met
 	changed        bool          // deploy has changed or restarted the job
 	replaced       bool          // its tasks get new containers; set before started is closed, if a dependent restarts with it
 	stoppedOrphans []string      // orphans that were stopped because they wrote to the service's data
@@ -100,7 +102,7 @@ func (a *applier) rollOutAll(ctx context.Context, c console.Client) {
 	a.rollouts = map[string]*rollout{}
 	for _, s := range a.plan.Services {
 		jobs = append(jobs, s.Job.Name)
-		a.rollouts[s.Name] = &rollout{Service: s, started: make(chan struct{}), done: make(chan struct{})}
+		a.rollouts[s.Name] = &rollout{Service: s, started: make(chan struct{}), healthy: make(chan struct{}), done: make(chan struct{})}
 	}
 
 	a.observer.Observe(RolloutsStarted{Jobs: jobs})
@@ -110,6 +112,14 @@ func (a *applier) rollOutAll(ctx context.Context, c console.Client) {
 			defer close(s.done)
 			s.err = a.rollOut(ctx, c, s)
 		})
+	}
+	running.Wait()
+
+	// A healthy service may have crashed while the others were monitored.
+	for _, s := range a.rollouts {
+		if s.err == nil && ctx.Err() == nil {
+			running.Go(func() { s.err = s.watch.UntilStillReached(ctx) })
+		}
 	}
 	running.Wait()
 	a.observer.Observe(RolloutsEnded{})
@@ -157,6 +167,7 @@ func (a *applier) rollOut(ctx context.Context, c console.Client, s *rollout) err
 		return err
 	}
 	watch := a.watch(c, s)
+	s.watch = watch
 
 	// A service that does not fit waits for those that shrink. These do not wait for each other, since both might be stuck.
 	if shrinks(a.plan.stored[s.Job.Name], s.Service) {
@@ -245,13 +256,15 @@ func (a *applier) awaitDependencies(ctx context.Context, s *rollout) error {
 // a dependent service require it.
 func (a *applier) watch(c console.Client, s *rollout) *progress.Job {
 	j := a.observer.Watch(c, s.Job.Name, a.opts.Timeout.Limit)
-	j.Stable = time.Second
+	j.Stable = progress.DefaultStable
 	j.AfterFailure = s.Job.Monitor()
 	j.Monitor = initialMonitorPeriod(s.Job, a.plan.stored[s.Job.Name])
+	j.TrustsHealth = !a.plan.mayUndo
 	j.Healthy = a.opts.WaitHealthy || a.plan.hasDependent(s.Name, compose.Healthy)
 	j.FailsIfUnhealthy = true
 	j.Ended = a.plan.hasDependent(s.Name, compose.Ended)
 	j.Runs = func() { close(s.started) }
+	j.Serves = func() { close(s.healthy) }
 	return j
 }
 
@@ -281,18 +294,24 @@ func initialMonitorPeriod(job, stored api.Job) time.Duration {
 // awaitCondition blocks until the service meets the given depends_on condition. If the rollout finishes without
 // meeting the condition, it returns the rollout's error.
 func (s *rollout) awaitCondition(condition string) error {
-	if condition == compose.Healthy || condition == compose.Ended {
+	// A service waits for health only on request, because health may require the dependent service.
+	var met <-chan struct{}
+	switch condition {
+	case compose.Ended:
 		<-s.done
 		return s.err
+	case compose.Healthy:
+		met = s.healthy
+	default:
+		met = s.started
 	}
 
-	// Do not wait for health, which may require the dependent service.
 	select {
-	case <-s.started:
+	case <-met:
 		return nil
 	case <-s.done:
-		// Started tasks satisfy the condition even if the rollout failed afterwards.
-		if isClosed(s.started) {
+		// The tasks satisfy the condition even if the rollout failed afterwards.
+		if isClosed(met) {
 			return nil
 		}
 		return s.err

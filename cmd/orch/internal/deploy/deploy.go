@@ -90,6 +90,7 @@ func (op *operation) applyAsRelease(ctx context.Context, c console.Client) error
 		}
 	}
 
+	op.plan.mayUndo = op.plan.rollsBackOnFailure() && op.releases.mayHaveGoodRelease(ctx, c)
 	applyErr := op.applier.apply(ctx, c)
 	outcome := op.releases.outcome(ctx, applyErr)
 	op.releases.end(ctx, outcome)

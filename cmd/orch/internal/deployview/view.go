@@ -14,10 +14,6 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// maxRedrawn is the largest number of services whose progress is redrawn in place on a terminal. With more, each gets one line when
-// it runs.
-const maxRedrawn = 20
-
 // NewDeployer returns a deployer that prints its progress to the stderr of session, and the jobs or the table of a dry run to results.
 // It can run one operation at a time.
 func NewDeployer(session console.Session, results output.Destination) deploy.Deployer {
@@ -29,34 +25,34 @@ type view struct {
 	env     *console.Env
 	results output.Destination
 
-	// These change only before and after the concurrent rollouts, and so need no lock.
-	screen *progress.Screen // nil unless rollouts run
-	redraw bool             // screen has a status line for each rollout
+	// rollouts is nil unless rollouts run. It changes only before and after them, and so needs no lock.
+	rollouts *progress.Group
 }
 
 func (v *view) Observe(event deploy.Event) {
 	switch e := event.(type) {
 	case deploy.Notice:
-		v.reporter()(e.Message)
+		if !v.env.Quiet || e.Message.Level != output.Note {
+			v.reporter()(e.Message)
+		}
 	case deploy.StepOutput:
 		output.Verbatim(v.stderr(), e.Step+"  | "+output.CleanLine(e.Line)+"\n")
 	case deploy.Summary:
 		reportSummary(v.reporter(), e)
 
 	case deploy.RolloutsStarted:
-		v.screen = progress.NewScreen(v.env.Stderr, e.Jobs...)
-		v.redraw = console.CanRedraw(v.env, v.env.Stderr) && len(e.Jobs) <= maxRedrawn
+		v.rollouts = progress.NewGroup(console.NewWaiter(v.env, nil, 0), e.Jobs)
 	case deploy.DependencyAwaited:
-		if v.redraw {
-			v.screen.Show(e.Job, []string{fmt.Sprintf("%s  waiting for %s", e.Job, e.Dependency)})
+		if v.rollouts.Redraw {
+			v.rollouts.Screen.Show(e.Job, []string{fmt.Sprintf("%s  waiting for %s", e.Job, e.Dependency)})
 		}
 	case deploy.RolloutSkipped:
-		v.screen.Show(e.Job, nil)
+		v.rollouts.Screen.Show(e.Job, nil)
 		if !e.Interrupted {
 			v.reporter().Notef("Skipped %s, because it depends on %s", e.Job, e.Dependency)
 		}
 	case deploy.RolloutsEnded:
-		v.screen = nil
+		v.rollouts = nil
 
 	default:
 		v.reportRelease(event)
@@ -67,8 +63,8 @@ func (v *view) Observe(event deploy.Event) {
 
 // stderr returns where lines go. During the rollouts, they have to appear above the status lines.
 func (v *view) stderr() io.Writer {
-	if v.screen != nil {
-		return v.screen
+	if v.rollouts != nil {
+		return v.rollouts.Screen
 	}
 	return v.env.Stderr
 }
@@ -77,17 +73,25 @@ func (v *view) reporter() output.Reporter { return output.ReportTo(v.stderr()) }
 
 func (v *view) Waiter(c console.Client, timeout time.Duration) *progress.Waiter {
 	w := console.NewWaiter(v.env, c, timeout)
-	if v.screen != nil {
-		w.Stderr, w.Redraw = v.screen, v.redraw
+	if v.rollouts != nil {
+		w.Stderr, w.Redraw = v.rollouts.Screen, v.rollouts.Redraw
 	}
 	return w
 }
 
 func (v *view) Watch(c console.Client, job string, timeout time.Duration) *progress.Job {
-	return &progress.Job{Waiter: v.Waiter(c, timeout), Name: job, Short: true, Screen: v.screen}
+	j := &progress.Job{Name: job}
+	if v.rollouts != nil {
+		j = v.rollouts.Job(job)
+	}
+	j.Waiter, j.Short = v.Waiter(c, timeout), true
+	return j
 }
 
 func (v *view) ShowJobs(jobs output.List[api.Job]) error {
+	if !v.results.Explicit && v.env.IsTerminal(v.results.To) {
+		return nil // the names are for scripts, and the progress has shown them
+	}
 	return jobview.Printer(v.env).Print(v.results.To, v.results.Options, jobs)
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobops"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
 type runCommand struct {
@@ -30,7 +31,7 @@ type runCommand struct {
 func NewRunCommand(env *console.Env) *cobra.Command {
 	r := &runCommand{
 		env: env, spec: jobspec.Flags{LookupEnv: env.LookupEnv, Stdin: env.Stdin, ShellWord: cli.ShellWord},
-		timeout: jobspec.Seconds(jobops.DefaultRunTimeout), stable: jobspec.Seconds(jobops.DefaultStable),
+		timeout: jobspec.Seconds(jobops.DefaultRunTimeout), stable: jobspec.Seconds(progress.DefaultStable),
 	}
 	cmd := &cobra.Command{
 		Use:        "run [flags] IMAGE [CMD...]",

@@ -48,7 +48,7 @@ func TestRun(t *testing.T) {
 		"run-timeout": {"run --name web --timeout 5s nginx", [][]api.Task{one(starting)}, 3,
 			[2]time.Duration{5 * time.Second, 6 * time.Second}},
 		"run-unstable": {"run --name web --stable 3s nginx", [][]api.Task{one(running), one(running), one(running), one(bounced)},
-			3, [2]time.Duration{3400 * time.Millisecond, 4 * time.Second}},
+			3, [2]time.Duration{3450 * time.Millisecond, 4 * time.Second}},
 		"run-batch": {"run --name web --type batch nginx", [][]api.Task{one(starting), one(running), one(running), one(done)},
 			3, [2]time.Duration{0, time.Second}},
 		"run-batch-fail": {"run --name web --type batch -n 2 nginx",

@@ -52,7 +52,7 @@ func NewUpdateCommand(env *console.Env) *cobra.Command {
 labels. Other repeatable flags, such as -p, -v, --tmpfs and --constraint, replace all
 existing values. Arguments after -- are the new command. To update a job from a file, use orch apply.
 
-By default, tasks are replaced one at a time, and a failure rolls the job back. A new program or input restarts a batch job.
+By default, one task is replaced first, and a failure rolls the job back. A new program or input restarts a batch job.
 
 Details:
 An empty value, as in --user "" or --tmpfs "", clears the setting or restores the image's
@@ -60,9 +60,10 @@ default. --entrypoint "" runs the command directly, as with docker, and --entryp
 the image's entry point. -p "" and --ingress "" remove all ports of that kind, and --port-rm
 removes one port.
 
-Tasks are replaced one at a time, or in batches of --max-parallel. An old task stops once its
-replacement has run for the --update-monitor duration and listens on the same published ports.
-Only then is the next task replaced. If the new task fails, or is not ready within
+After the first task, the batches grow up to half of the job, unless you set --max-parallel, or
+the job has data or host ports. An old task stops once its replacement has run for the
+--update-monitor duration and listens on the same published ports. Only then is the next task
+replaced. If the new task fails, or is not ready within
 --start-timeout, the job rolls back automatically and the exit code is 6. Use
 --update-failure-action pause to pause the update instead. By default it also pauses once a new
 image has run on a database, or on the data at a VOLUME of that image.
@@ -297,6 +298,6 @@ func (u *updateCommand) untilReplaced(ctx context.Context, j *progress.Job, befo
 	}
 	old := before.Templates()
 	delete(old, u.template)
-	j.Stable, j.ShowPlacement = time.Second, true
+	j.Stable, j.ShowPlacement = progress.DefaultStable, true
 	return jobops.UntilReached(ctx, j, before, old)
 }

@@ -171,7 +171,7 @@ func (a *applier) wait(ctx context.Context, j *progress.Job, before progress.Sta
 	old := before.Templates()
 	delete(old, job.Template)
 
-	j.Stable = DefaultStable
+	j.Stable = progress.DefaultStable
 	j.ShowPlacement = p.written != nil
 	j.Healthy = p.isNew() || p.isUnchanged() // an update checks the health of each new task itself
 	switch {
@@ -180,7 +180,7 @@ func (a *applier) wait(ctx context.Context, j *progress.Job, before progress.Sta
 	case p.planned.Plan.Action == "replace": // the job is created again, so it runs even if it was stopped
 		return j.UntilReached(ctx, old)
 	case job.Update.Paused:
-		a.report().Notef("The update of %s is paused. To continue, remove update.paused from the file and apply it again", j.Name)
+		j.Report().Notef("The update of %s is paused. To continue, remove update.paused from the file and apply it again", j.Name)
 		return nil
 	case p.isUnchanged() && hasSettled(job):
 		return nil

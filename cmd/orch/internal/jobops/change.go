@@ -52,6 +52,11 @@ func (v Verb) updates() bool { return v == VerbUpdate || v == verbApply }
 // ends reports whether a change of this kind ends the job's tasks.
 func (v Verb) ends() bool { return v == verbStop || v == verbRemove }
 
+// affectsOnlyNextRun reports whether a change of this kind leaves the present tasks of the job alone, because it has a schedule.
+func (v Verb) affectsOnlyNextRun(job api.Job) bool {
+	return job.Schedule != "" && (v.updates() || v == verbRollBack)
+}
+
 // statusBefore reads what a change of this kind needs to know of the job before its write.
 func (v Verb) statusBefore(ctx context.Context, c console.Client, name string) (progress.Status, error) {
 	if v == verbRemove || v == verbStop || v == verbScale {
@@ -99,13 +104,14 @@ type pendingChange struct {
 	job     *progress.Job
 	restart *progress.RollingRestart // nil unless the tasks restart in place; then nothing was written
 	skipped bool                     // the job was up to date, so nothing was written
+	err     error                    // the result of the wait
 }
 
 func (ch Changer) report() output.Reporter { return ch.Session.Env.Report() }
 
 func (ch Changer) deployer() deploy.Deployer { return deployview.NewDeployer(ch.Session, ch.Results) }
 
-// Apply writes change to all named jobs, and then waits for each. A job that fails does not stop the others.
+// Apply writes change to all named jobs, and then waits for them together. A job that fails does not stop the others.
 func (ch Changer) Apply(ctx context.Context, change Change, names []string) error {
 	if ch.Preview.DryRun {
 		return ch.dryRun(ctx, change, names)
@@ -120,23 +126,29 @@ func (ch Changer) Apply(ctx context.Context, change Change, names []string) erro
 			}
 		}
 
-		var risks []api.Warning
-		var ending []api.Job
-		write := func(ctx context.Context, name string) (pendingChange, error) {
-			w, err := ch.begin(ctx, c, change, name)
-			risks = append(risks, w.Warnings...)
-			if err == nil && change.Verb.ends() {
-				ending = append(ending, w.before.Job)
+		group := progress.NewGroup(console.NewWaiter(ch.Session.Env, c, ch.Timeout.Limit), names)
+		var pending []*pendingChange
+		write := func(ctx context.Context, name string) (*pendingChange, error) {
+			w, err := ch.begin(ctx, c, change, group.Job(name))
+			if err == nil {
+				pending = append(pending, &w)
 			}
-			return w, err
+			return &w, err
 		}
 
-		warn := sync.OnceFunc(func() { preview.Warn(ch.report(), risks, ending...) })
-		finish := func(w pendingChange) (output.List[api.Job], error) {
-			warn() // all jobs are written by now
-			return ch.finish(ctx, c, change, w)
+		awaitAll := sync.OnceFunc(func() {
+			ch.awaitAll(ctx, change, pending)
+			ch.checkResults(ctx, c, change, pending)
+		})
+		finish := func(w *pendingChange) (output.List[api.Job], error) {
+			awaitAll() // all jobs are written by now
+			return ch.finish(ctx, c, change, *w)
 		}
-		return console.ChangeAll(ctx, string(change.Verb), names, out, write, finish)
+		err := console.ChangeAll(ctx, string(change.Verb), names, out, write, finish)
+		if len(names) > 1 && ctx.Err() == nil {
+			ch.reportResult(change.Verb, len(names), pending, err)
+		}
+		return err
 	})
 }
 
@@ -145,9 +157,13 @@ func (ch Changer) client(c console.Client, change Change) console.Client {
 	return preview.Accepting(ch.Preview.Client(c), change.Accept...)
 }
 
-// begin makes the change to the named job, and does not wait for its tasks.
-func (ch Changer) begin(ctx context.Context, c console.Client, change Change, name string) (w pendingChange, err error) {
-	w.job = &progress.Job{Waiter: console.NewWaiter(ch.Session.Env, c, ch.Timeout.Limit), Name: name, Removal: change.Verb == verbRemove}
+// begin makes the change to the job that j is to watch, and does not wait for its tasks.
+func (ch Changer) begin(ctx context.Context, c console.Client, change Change, j *progress.Job) (w pendingChange, err error) {
+	name := j.Name
+	j.Removal = change.Verb == verbRemove
+	j.RenewsTimeout = !ch.Timeout.Explicit
+
+	w.job = j
 	w.before, err = change.Verb.statusBefore(ctx, c, name)
 	if change.isUpToDate != nil && change.isUpToDate(name) {
 		w.Job, w.skipped = w.before.Job, true
@@ -178,7 +194,7 @@ func (ch Changer) begin(ctx context.Context, c console.Client, change Change, na
 	if err != nil {
 		return w, err
 	}
-	ch.check(ctx, c, change, w, jobview.Accepted)
+	ch.check(ctx, c, change, jobview.Accepted, w)
 	warnOfKeptImage(ch.report(), w.Written)
 
 	w.job.Timeout = ch.Timeout.ForRollout(w.Job) + ch.timeToStop(w.before)
@@ -198,68 +214,22 @@ func warnOfKeptImage(report output.Reporter, w api.Written) {
 	}
 }
 
-// finish waits for the tasks of a changed job, warns of what is amiss with it, and returns it for printing.
-func (ch Changer) finish(ctx context.Context, c console.Client, change Change, w pendingChange) (output.List[api.Job], error) {
-	if err := ch.await(ctx, change, w); err != nil {
-		ch.check(ctx, c, change, w, jobview.Failed)
-		return output.List[api.Job]{}, err
-	}
-	if change.Verb == verbRemove { // there is nothing left to ask for
-		return output.One(w.Job)
+// check runs a stage of the checklist for changed jobs. Several checks list the whole cluster, so the jobs are checked together.
+func (ch Changer) check(ctx context.Context, c console.Client, change Change, at jobview.Stage, changes ...pendingChange) {
+	created := jobview.Write{By: jobview.ByRun, Detached: ch.Detach, Report: ch.report()}
+	changed := jobview.Write{By: checkedAs[change.Verb], Detached: ch.Detach, Report: ch.report()}
+	for _, w := range changes {
+		write := &changed
+		if isNew := w.before.Job.Name == ""; isNew {
+			write = &created
+		}
+		write.Jobs = append(write.Jobs, w.Job)
+		write.Before = append(write.Before, w.before.Job)
 	}
 
-	ch.check(ctx, c, change, w, jobview.Succeeded)
-	ch.showCanaries(ctx, c, change, w)
-	return jobview.ChangedJob(ctx, c, w.Job, ch.Results.Options.Format)
-}
-
-// check runs a stage of the checklist for one changed job.
-func (ch Changer) check(ctx context.Context, c console.Client, change Change, w pendingChange, at jobview.Stage) {
-	write := jobview.Write{
-		By: checkedAs[change.Verb], Jobs: []api.Job{w.Job}, Before: []api.Job{w.before.Job}, Detached: ch.Detach, Report: ch.report(),
+	for _, write := range []jobview.Write{created, changed} {
+		if len(write.Jobs) > 0 {
+			write.Check(ctx, c, at)
+		}
 	}
-	if isNew := w.before.Job.Name == ""; isNew {
-		write.By = jobview.ByRun
-	}
-	write.Check(ctx, c, at)
-}
-
-// await waits for the tasks of a changed job, as far as the command does that.
-func (ch Changer) await(ctx context.Context, change Change, w pendingChange) error {
-	switch {
-	case w.restart != nil:
-		return w.restart.Finish(ctx, ch.Detach)
-	case w.Job.Schedule != "" && (change.Verb.updates() || change.Verb == verbRollBack): // only the next run is affected
-		jobview.PrintNextRun(ch.Session.Env, w.Job)
-	case !ch.Detach:
-		return change.Wait(ctx, w.job, w.before)
-	}
-	return nil
-}
-
-// showCanaries says how to go on if the changed job has canaries. After an update it first watches their requests.
-func (ch Changer) showCanaries(ctx context.Context, c console.Client, change Change, w pendingChange) {
-	job := w.Job
-	if job.Update.Canary == 0 {
-		return
-	}
-	if change.Verb.updates() && !ch.Detach && !w.skipped {
-		jobview.WatchCanaries(ctx, ch.report(), c, job)
-	}
-	ch.report().Notef("%s is paused at the canary. See: orch stats %[1]s · To continue: orch promote %[1]s · To undo: orch rollback %[1]s",
-		job.Name)
-}
-
-// UntilReached waits until the tasks of a changed job are as it specifies, and those with a template hash in old are replaced. It
-// does not wait for a job that was stopped before, since a change does not start it.
-func UntilReached(ctx context.Context, j *progress.Job, before progress.Status, old map[string]bool) error {
-	if before.Stopped() {
-		j.Report().Notef("%s remains stopped. To start it: orch restart %s", j.Name, j.Name)
-		return nil
-	}
-	return j.UntilReached(ctx, old)
-}
-
-func untilGone(ctx context.Context, j *progress.Job, before progress.Status) error {
-	return j.UntilGone(ctx, before)
 }

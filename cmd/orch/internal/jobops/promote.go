@@ -2,7 +2,6 @@ package jobops
 
 import (
 	"context"
-	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
@@ -35,6 +34,6 @@ func promote(ctx context.Context, c console.Client, name string) (api.Written, e
 func untilPromoted(ctx context.Context, j *progress.Job, before progress.Status) error {
 	old := before.Templates()
 	delete(old, before.Job.Template)
-	j.Stable = time.Second
+	j.Stable = progress.DefaultStable
 	return UntilReached(ctx, j, before, old)
 }

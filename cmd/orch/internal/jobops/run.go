@@ -16,11 +16,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// The usual values of [Run.Timeout] and [Run.Stable].
-const (
-	DefaultRunTimeout = 10 * time.Minute
-	DefaultStable     = time.Second
-)
+// DefaultRunTimeout is the usual value of [Run.Timeout].
+const DefaultRunTimeout = 10 * time.Minute
 
 // A Run creates a job. It then waits until the job runs, or attaches the user's streams to its program.
 type Run struct {

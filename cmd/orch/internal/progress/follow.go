@@ -11,9 +11,9 @@ import (
 
 // follow polls the job until its outcome is final, and returns the last status with that outcome.
 func (j *Job) follow(ctx context.Context, old map[string]bool) (Status, Outcome, error) {
-	f := &follower{job: j, old: old, begun: j.Now(), stable: j.Stable}
+	f := &follower{job: j, old: old, begun: j.Now()}
 	j.failures = failures{}
-	err := j.Poll(ctx, f.poll)
+	err := j.watch(ctx, f.poll)
 	f.status.Name = j.Name
 	return f.status, f.outcome, err
 }
@@ -22,16 +22,16 @@ func (j *Job) follow(ctx context.Context, old map[string]bool) (Status, Outcome,
 type follower struct {
 	roomDue time.Time // until when capacity that the command frees may still reach a pending task
 
-	job    *Job
-	old    map[string]bool // template hashes of the tasks that have to be replaced
-	begun  time.Time
-	stable time.Duration // how long all tasks must run
+	job       *Job
+	old       map[string]bool // template hashes of the tasks that have to be replaced
+	begun     time.Time
+	hasFailed bool // a task has failed during the wait, or shortly before it
 
 	status   Status    // of the last poll
 	outcome  Outcome   // of status
-	since    time.Time // when outcome was first seen; for Reached, with these attempts
-	attempts string    // of the tasks, when the outcome was last Reached
-	running  time.Time // since when all tasks run, healthy or not; zero if they do not
+	since    time.Time // when outcome was first seen
+	running  streak    // all tasks run, healthy or not
+	well     streak    // they are also as healthy as the wait requires
 	awaiting time.Time // since when some task awaits room; zero if none does
 	tried    retries
 	quiet    silence
@@ -58,12 +58,19 @@ func (f *follower) poll(ctx context.Context) (bool, error) {
 		s.failedBefore = j.failedBefore
 	}
 	if j.Retried || slices.ContainsFunc(s.Tasks, failedLately) {
-		f.stable = max(j.Stable, j.AfterFailure)
+		f.hasFailed = true
 	}
-	f.noteRunning(s.Outcome() == Reached) // before s requires health
+
+	f.running.note(j, s) // before s requires health
+	if j.Runs != nil && s.Outcome() == Reached && (f.trusts(s) || f.hasLasted(f.running, 0)) {
+		j.Runs()
+		j.Runs = nil
+	}
+
 	s.Healthy, s.Ended = j.Healthy, j.Ended
 	s.failsIfUnhealthy = j.Healthy && j.FailsIfUnhealthy
 	s.failsIfUnproven = j.FailsIfUnproven
+	f.well.note(j, s)
 
 	if isFirst := f.status.Name == ""; isFirst {
 		f.staleMove = slices.ContainsFunc(s.Tasks, failedToMoveVolumes)
@@ -108,19 +115,46 @@ func (f *follower) noteAwaiting(s Status) bool {
 	return since(&f.awaiting, f.job.Now()) >= roomWait
 }
 
-// noteRunning notes whether all tasks run, and calls Job.Runs once they have for long enough.
-func (f *follower) noteRunning(all bool) {
-	if !all {
-		f.running = time.Time{}
-		return
+// A streak is the time for which the same attempts of all tasks have been running well. That includes the time for which the nodes
+// monitor them during an update.
+type streak struct {
+	attempts string
+	since    time.Time
+}
+
+// note extends the streak with the status of a poll, or begins a new one.
+func (k *streak) note(j *Job, s Status) {
+	// A pending task that autoscaling has added may never run. Once a task is placed, the attempts change.
+	isUnwell := func(t api.Task) bool { return t.State != api.Pending && t.State != api.Complete && !s.runsWell(t) }
+	attempts := s.attempts()
+	isFirst := k.since.IsZero()
+
+	switch {
+	case slices.ContainsFunc(s.Tasks, isUnwell):
+		*k = streak{since: j.Now()}
+	case isFirst && attempts == j.ranBefore && !slices.ContainsFunc(s.Tasks, failedLately):
+		*k = streak{attempts, s.lastStart(j.Now())} // the command has left the tasks alone
+	case isFirst || attempts != k.attempts:
+		*k = streak{attempts, j.Now()}
 	}
-	if f.running.IsZero() {
-		f.running = f.job.Now()
+}
+
+// trusts reports whether the health checks of the tasks in s make it unnecessary to watch them any longer.
+func (f *follower) trusts(s Status) bool { return f.job.TrustsHealth && !f.hasFailed && s.isHealthy() }
+
+// hasLasted reports whether a streak is long enough, and at least as long as monitor. If not, it schedules the next poll.
+func (f *follower) hasLasted(k streak, monitor time.Duration) bool {
+	j := f.job
+	period := max(j.Stable, monitor)
+	if f.hasFailed {
+		period = max(period, j.AfterFailure)
 	}
-	if f.job.Runs != nil && f.hasPassed(f.stable, f.running) {
-		f.job.Runs()
-		f.job.Runs = nil
+
+	remaining := period - j.Now().Sub(k.since)
+	if remaining > 0 {
+		j.pollWithin(remaining)
 	}
+	return remaining <= 0
 }
 
 // waitsForRoom reports whether to keep waiting although no node takes a task.
@@ -136,6 +170,11 @@ func (f *follower) waitsForRoom() bool {
 // moment between two attempts.
 func (f *follower) decide(ctx context.Context, twice bool) (bool, error) {
 	j, s := f.job, f.status
+	j.isSettling = f.outcome == Failed || f.outcome == Blocked
+	if s.hasProofDue(j.Now()) {
+		j.pollWithin(pollEvery)
+	}
+
 	if !f.waitsForRoom() {
 		refused, err := f.refusal.isFinal(ctx, j, s, f.outcome)
 		if err != nil {
@@ -162,15 +201,30 @@ func (f *follower) decide(ctx context.Context, twice bool) (bool, error) {
 	case Blocked:
 		return false, nil
 	case Reached:
-		if attempts := s.attempts(); attempts != f.attempts {
-			f.since, f.attempts = j.Now(), attempts
-		}
-		return s.completes() || f.hasPassed(max(f.stable, j.Monitor), f.since), nil
+		return f.hasSucceeded(ctx), nil
 	}
 	if f.quiet.lasts(j.Now(), s.open()) {
 		f.outcome = Silent
 	}
 	return f.outcome == Silent, nil
+}
+
+// hasSucceeded reports whether tasks that are as the job specifies have been watched for long enough. It calls Job.Serves on the way.
+func (f *follower) hasSucceeded(ctx context.Context) bool {
+	j, s := f.job, f.status
+	if j.Serves != nil && (f.trusts(s) || f.hasLasted(f.well, 0)) {
+		j.Serves()
+		j.Serves = nil
+	}
+
+	if s.completes() || f.hasLasted(f.well, j.Monitor) {
+		return true
+	}
+	if f.trusts(s) && j.hasOpenPorts(ctx, s) {
+		j.trusted = s.attempts()
+		return true
+	}
+	return false
 }
 
 func (f *follower) hasPassed(d time.Duration, since time.Time) bool {

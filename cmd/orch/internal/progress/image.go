@@ -36,7 +36,9 @@ func (w *Waiter) PushImage(ctx context.Context, push api.ImagePush, what string)
 			return nil
 		}
 		told[one.Node] = w.Now()
-		w.Report().Notef("%s %s", one.NodeName, text)
+		if !w.Quiet || one.Error != "" {
+			w.Report().Notef("%s %s", one.NodeName, text)
+		}
 		return nil
 	})
 	switch {

@@ -14,6 +14,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
+// DefaultStable is the usual value of [Job.Stable].
+const DefaultStable = time.Second
+
 // A Job waits for the tasks of one job and shows their progress. On a terminal it redraws them in place. Elsewhere it prints a line
 // for each change or, if it is Short, one at the end.
 type Job struct {
@@ -21,13 +24,16 @@ type Job struct {
 	Name          string
 	Stable        time.Duration // how long all tasks must run before the wait succeeds
 	AfterFailure  time.Duration // replaces Stable, if it is longer, once a task has failed recently
-	Monitor       time.Duration // replaces Stable, if it is longer, except for Runs
+	Monitor       time.Duration // replaces Stable, if it is longer, except for Runs and Serves
+	TrustsHealth  bool          // tasks that have passed a health check, and have not failed, need not run for Stable or Monitor
 	WaitForRoom   bool          // go on waiting when no node takes a task
 	RoomMayFree   func() bool   // reports whether the command is about to free capacity, which is worth waiting for; may be nil
 	ShowPlacement bool          // say which nodes got the tasks
 	Healthy       bool          // wait until the health checks of all tasks pass
 	Ended         bool          // wait until all tasks have completed successfully
 	Runs          func()        // called once when all tasks have run for Stable, healthy or not; may be nil
+	Serves        func()        // like Runs, once the tasks are also as healthy as the wait requires; may be nil
+	Feed          *Feed         // shared by the waits of a command; nil makes a feed for this job alone
 	Short         bool          // show a single line, since the command waits for many jobs
 	Screen        *Screen       // where to draw; nil makes a screen for this job alone
 	Before        uint64        // the job's generation before the change; 0 if the job is new
@@ -47,7 +53,12 @@ type Job struct {
 	total        string            // the summary, as last printed
 	failures     failures
 	failedBefore map[string]bool // attempts that had failed before the change; set by After
+	ranBefore    string          // the attempts from before the change; set by After
+	trusted      string          // the attempts whose health checks have ended the wait early, or ""
 	lastLines    string          // the last log lines of a failed task, for the final report
+
+	pause      time.Duration // the longest time until the next poll; see pollWithin
+	isSettling bool          // the last poll needs confirmation, so the next one must not follow it at once
 
 	quietSince time.Time // when the wait began, or remind last printed
 	reminded   bool      // remind has printed
@@ -158,6 +169,22 @@ func (j *Job) UntilReached(ctx context.Context, old map[string]bool) error {
 	return nil
 }
 
+// UntilStillReached repeats a wait that has ended early because of [Job.TrustsHealth], if a task has failed since then.
+func (j *Job) UntilStillReached(ctx context.Context) error {
+	if j.trusted == "" {
+		return nil
+	}
+
+	limited, cancel := context.WithTimeout(ctx, pollTimeout)
+	defer cancel()
+	s, err := StatusOf(limited, j.Service, j.Name)
+	s.Healthy = true
+	if err == nil && s.Outcome() == Reached && s.attempts() == j.trusted {
+		return nil
+	}
+	return j.UntilReached(ctx, nil)
+}
+
 // warnOfTasks prints what is amiss with tasks that run: their health cannot be checked, their data lack the latest writes, or they
 // stay on a node that they should leave.
 func (j *Job) warnOfTasks(s Status) {
@@ -232,7 +259,7 @@ func (j *Job) UntilGone(ctx context.Context, before Status) error {
 	}
 	s := Status{Name: j.Name}
 	var quiet silence
-	err := j.Poll(ctx, func(ctx context.Context) (bool, error) {
+	err := j.watch(ctx, func(ctx context.Context) (bool, error) {
 		left, err := j.Service.Tasks(ctx, api.TaskFilter{Job: j.Name, All: true})
 		if err != nil && api.CodeOf(err) != api.JobNotFound {
 			return false, err

@@ -12,9 +12,11 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
 const (
+	firstPause  = 10 * time.Millisecond
 	pollEvery   = 150 * time.Millisecond
 	pollTimeout = 5 * time.Second // limits one poll, since a node may hang
 )
@@ -33,26 +35,51 @@ type Waiter struct {
 	Redraw  bool // Stderr is a terminal, so progress can be redrawn in place
 	Now     func() time.Time
 	Timeout time.Duration // 0 waits for ever
+	Quiet   bool          // print only warnings and failures
 
-	RenewsTimeout bool // Timeout begins again whenever a node that drains or leaves makes progress
+	// RenewsTimeout makes Timeout begin again while a node that drains or leaves makes progress, or other jobs of the command do.
+	RenewsTimeout bool
 }
 
 // Poll calls once immediately and then at short intervals until it returns true. It returns [ErrTimeout] after w.Timeout, the error
 // of ctx when ctx is done, and the error of once when that has been failing for [Patience].
 func (w *Waiter) Poll(ctx context.Context, once func(context.Context) (bool, error)) error {
+	return w.poll(ctx, once, timerPacer{began: time.Now()})
+}
+
+// A pacer decides when the polls of a wait take place.
+type pacer interface {
+	begin()                // blocks until a poll may begin
+	end()                  // follows each poll
+	pause(context.Context) // blocks until the next poll is due
+}
+
+// A timerPacer polls at intervals that grow to pollEvery, since most waits are short.
+type timerPacer struct{ began time.Time }
+
+func (timerPacer) begin() {}
+func (timerPacer) end()   {}
+
+func (p timerPacer) pause(ctx context.Context) {
+	timing.Sleep(ctx, min(firstPause+time.Since(p.began)/8, pollEvery))
+}
+
+func (w *Waiter) poll(ctx context.Context, once func(context.Context) (bool, error), p pacer) error {
 	limited := ctx
 	if w.Timeout > 0 {
 		var cancel context.CancelFunc
 		limited, cancel = context.WithTimeout(ctx, w.Timeout)
 		defer cancel()
 	}
-	tick := time.NewTicker(pollEvery)
-	defer tick.Stop()
+
 	var failing time.Time // since when; zero if the last poll went well
 	for {
+		p.begin()
 		one, cancel := context.WithTimeout(limited, pollTimeout)
 		done, err := once(one)
 		cancel()
+		p.end()
+
 		now := w.Now()
 		switch {
 		case ctx.Err() != nil:
@@ -68,15 +95,15 @@ func (w *Waiter) Poll(ctx context.Context, once func(context.Context) (bool, err
 		case now.Sub(failing) >= Patience:
 			return err
 		}
-		select {
-		case <-limited.Done():
-		case <-tick.C:
-		}
+		p.pause(limited)
 	}
 }
 
-// log prints a line to stderr with a timestamp before it.
+// log prints a line of progress to stderr with a timestamp before it.
 func (w *Waiter) log(format string, args ...any) {
+	if w.Quiet {
+		return
+	}
 	w.Report().Notef("%s %s", w.Now().UTC().Format(time.RFC3339), fmt.Sprintf(format, args...))
 }
 
@@ -102,7 +129,7 @@ func (t Timeout) ForRollout(job api.Job) time.Duration {
 		tasks = max(tasks, job.Status.Wanted) // a global job has more than one
 	}
 
-	steps := (tasks + job.MaxParallel - 1) / max(1, job.MaxParallel)
+	steps := (tasks + job.Parallelism() - 1) / job.Parallelism() // batches do not grow on a full cluster
 	each := job.Monitor()
 	if job.Generation > 1 && (len(job.Domains) > 0 || slices.ContainsFunc(job.Ports, api.Port.Ingress)) {
 		each += time.Duration(job.StartTimeout)
