@@ -28,7 +28,7 @@ const (
 
 var swarmRounds = flag.Int("swarm.rounds", 5, "how often BenchmarkSwarm measures each orchestrator")
 
-// BenchmarkSwarm starts thirty containers on three machines, with orch and with Docker Swarm in turn. Both use the same engines and
+// BenchmarkSwarm starts thirty servers on three machines, with orch and with Docker Swarm in turn. Both use the same engines and
 // the same image, which each engine has. The time is from the request until the API of the first machine says that all run.
 //
 // Tasks of orch reach services by name. Those of Swarm do so only in an overlay network, so Swarm is measured twice: with such a
@@ -44,7 +44,9 @@ func BenchmarkSwarm(b *testing.B) {
 	shareImage(b, machines)
 	orch := startOrch(ctx, b, machines)
 	overlay := startSwarm(ctx, b, machines)
-	all := []orchestrator{orch, swarmService{machines[0], overlay}, swarmService{machines[0], ""}}
+	server := []string{"listen", "7000"}
+	orch.command = server
+	all := []orchestrator{orch, swarmService{machines[0], overlay, server}, swarmService{machines[0], "", server}}
 	for _, o := range all { // the first container of an engine takes longer
 		timeStart(ctx, b, o, machines, len(machines))
 	}
@@ -69,7 +71,7 @@ func BenchmarkSwarm(b *testing.B) {
 // swarmAddr returns the address of the machine with index i.
 func swarmAddr(i int) string { return fmt.Sprint("203.0.113.", 7+i) }
 
-// An orchestrator runs a service of containers that sleep, with its default settings.
+// An orchestrator runs a service of containers with its default settings.
 type orchestrator interface {
 	create(ctx context.Context, name, image string, replicas int) error
 	running(ctx context.Context, name string) (int, error)
@@ -128,7 +130,8 @@ func shareImage(b *testing.B, machines []*machine) {
 // orchService is orch as an orchestrator.
 type orchService struct {
 	client      *rest.Client
-	updateOrder string // of the services that it creates; "" is the default
+	updateOrder string   // of the services that it creates; "" is the default
+	command     []string // of their tasks
 }
 
 // startOrch makes the machines a cluster of orch, and returns a client of the first one.
@@ -144,12 +147,12 @@ func startOrch(ctx context.Context, b *testing.B, machines []*machine) orchServi
 	client, err := rest.NewClient([]string{socket}, "")
 	must(b, err)
 	b.Cleanup(client.Close)
-	return orchService{client: client}
+	return orchService{client: client, command: []string{"sleep"}}
 }
 
 func (o orchService) create(ctx context.Context, name, image string, replicas int) error {
 	job := api.NewJob()
-	job.Name, job.Image, job.Replicas, job.Command = name, image, replicas, []string{"sleep"}
+	job.Name, job.Image, job.Replicas, job.Command = name, image, replicas, o.command
 	job.Update.Order = o.updateOrder
 	_, err := o.client.Submit(ctx, job, api.WriteOptions{})
 	return err
@@ -172,6 +175,7 @@ func (o orchService) remove(ctx context.Context, name string) error {
 type swarmService struct {
 	manager *machine
 	overlay string // the network of the tasks; "" is the engine's bridge
+	command []string
 }
 
 // startSwarm makes the machines a swarm, and returns the ID of an overlay network in it. All are managers, so that a service is on
@@ -194,7 +198,7 @@ func (s swarmService) create(ctx context.Context, name, image string, replicas i
 	spec := swarm.ServiceSpec{
 		Annotations:  swarm.Annotations{Name: name},
 		Mode:         swarm.ServiceMode{Replicated: &swarm.ReplicatedService{Replicas: new(uint64(replicas))}},
-		TaskTemplate: swarm.TaskSpec{ContainerSpec: &swarm.ContainerSpec{Image: image, Args: []string{"sleep"}}},
+		TaskTemplate: swarm.TaskSpec{ContainerSpec: &swarm.ContainerSpec{Image: image, Args: s.command}},
 	}
 	if s.overlay != "" {
 		spec.TaskTemplate.Networks = []swarm.NetworkAttachmentConfig{{Target: s.overlay}}

@@ -57,7 +57,7 @@ func BenchmarkScale(b *testing.B) {
 // It reports an average node's share of a core (%cpu/node), also while idle, and what it sends (kB/s/node, packets/s/node). If jobs/s is
 // well below two, the host is too slow for that size. The traffic is that of the loopback interface, so nothing else may use it.
 func BenchmarkFixedRate(b *testing.B) {
-	for _, nodes := range []int{10, 40} {
+	for _, nodes := range []int{10, 40, 100} {
 		b.Run(fmt.Sprint("nodes=", nodes), func(b *testing.B) {
 			for b.Loop() {
 				measureFixedRate(b, nodes)

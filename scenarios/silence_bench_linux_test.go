@@ -255,7 +255,7 @@ func BenchmarkUnplugContainers(b *testing.B) {
 // it starts this build for services that get no spares.
 func startNamed(ctx context.Context, b *testing.B, name string, machines []*machine) orchestrator {
 	if name == "swarm" {
-		return swarmService{machines[0], startSwarm(ctx, b, machines)}
+		return swarmService{machines[0], startSwarm(ctx, b, machines), []string{"sleep"}}
 	}
 
 	dir := b.TempDir()
