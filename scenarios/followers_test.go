@@ -19,7 +19,7 @@ const (
 	followers  = 400          // readers of logs
 	idlers     = 20           // readers that never read what they asked for
 	loudBytes  = 8 << 20      // what they asked for: more than the buffers between hold
-	followMemo = 128 << 20    // memory of the node; less than the idlers asked for together
+	followMemo = 80 << 20     // what they may add to the node's memory; less than the idlers asked for together
 	followTime = 2 * patience // for one reader to get everything
 )
 
@@ -39,6 +39,7 @@ func TestManyFollowers(t *testing.T) {
 	settle(ctx, t, lab, "loud", 1, patience)
 	settle(ctx, t, lab, "calm", 1, patience)
 
+	before := resident(ctx, t, n.PID()) // mostly the program itself, whose size is not the subject here
 	var readers sync.WaitGroup
 	conns := make([]net.Conn, 0, followers)
 	defer func() {
@@ -76,10 +77,10 @@ func TestManyFollowers(t *testing.T) {
 		must(t, err)
 		slowest = max(slowest, time.Since(began))
 	}
-	used := resident(ctx, t, n.PID())
-	t.Logf("%d followers: the node has %d MiB, and the slowest other answer took %s", followers, used>>20, slowest.Round(time.Millisecond))
+	used := resident(ctx, t, n.PID()) - before
+	t.Logf("%d followers take %d MiB, and the slowest other answer took %s", followers, used>>20, slowest.Round(time.Millisecond))
 	if used > followMemo {
-		t.Errorf("the node has %d MiB, want at most %d", used>>20, followMemo>>20)
+		t.Errorf("the followers take %d MiB, want at most %d", used>>20, followMemo>>20)
 	}
 }
 
