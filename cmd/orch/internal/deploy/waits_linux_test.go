@@ -45,12 +45,12 @@ func (h *hookCluster) chain(condition, db, api, web string) {
 }
 
 // wantTime runs a command that has to succeed, and to take from least to most seconds.
-func (h *hookCluster) wantTime(line string, least, most time.Duration) {
+func (h *hookCluster) wantTime(line string, least, most float64) {
 	h.T.Helper()
 	began := h.Now()
 	h.want(line, exit.Done)
-	if got := h.Now().Sub(began); got < least*time.Second || got > most*time.Second {
-		h.T.Errorf("orch %s: got %s, want %d to %d s", line, got, least, most)
+	if got := h.Now().Sub(began).Seconds(); got < least || got > most {
+		h.T.Errorf("orch %s: got %g s, want %g to %g s", line, got, least, most)
 	}
 }
 
