@@ -32,7 +32,7 @@ type applier struct {
 type rollout struct {
 	compose.Service
 	started        chan struct{} // closed when all tasks run, healthy or not
-	healthy        chan struct{} // closed when all tasks are healthy, although they may still be monitored
+	healthy        chan struct{} // closed when all tasks of a new service are healthy, although they may still be monitored
 	done           chan struct{} // closed when the rollout has succeeded or failed
 	err            error         // why it failed; valid once done is closed
 	watch          *progress.Job // nil until the dependencies are met
@@ -264,7 +264,9 @@ func (a *applier) watch(c console.Client, s *rollout) *progress.Job {
 	j.FailsIfUnhealthy = true
 	j.Ended = a.plan.hasDependent(s.Name, compose.Ended)
 	j.Runs = func() { close(s.started) }
-	j.Serves = func() { close(s.healthy) }
+	if j.Monitor > 0 { // after an update, dependents also wait for the check of its requests
+		j.Serves = func() { close(s.healthy) }
+	}
 	return j
 }
 
