@@ -89,11 +89,12 @@ func (c *Cluster) Extremes(job string, since time.Time) (low, high, starting int
 	low = -1
 	all := c.History()
 	// At one instant, starts come last, since they are a reaction to the other events.
+	isStart := func(e Entry) bool { return e.Event == fake.Starting || e.Event == fake.Ran }
 	slices.SortStableFunc(all, func(a, b Entry) int {
 		order := a.At.Compare(b.At)
-		if order == 0 && (a.Event == fake.Starting) != (b.Event == fake.Starting) {
+		if order == 0 && isStart(a) != isStart(b) {
 			order = 1
-			if b.Event == fake.Starting {
+			if isStart(b) {
 				order = -1
 			}
 		}
