@@ -43,7 +43,7 @@ func (e *Editor) withReadablePace(spec api.Job, now time.Time) api.Job {
 	return spec
 }
 
-// withFixedPace returns spec as a node of 0.9.0 sees it. A request is identified by that form, so that it can be retried at any node.
+// withFixedPace returns spec as a node of 0.9.0 sees it. Idempotency keys hash that form, so that a retry matches at any node.
 func withFixedPace(spec api.Job) api.Job {
 	spec.MaxParallel = spec.Parallelism()
 	return spec

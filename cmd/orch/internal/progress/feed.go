@@ -114,7 +114,7 @@ func (f *Feed) hasSuccessSince(t time.Time) bool {
 	return f.lastSuccess.After(t)
 }
 
-// watch is like [Waiter.Poll], but calls once when the job has an event, or when the time has come that once has set with pollWithin.
+// watch is like [Waiter.Poll], but polls after each event of the job, and otherwise after the pause that pollWithin has set.
 func (j *Job) watch(ctx context.Context, once func(context.Context) (bool, error)) (err error) {
 	feed := j.Feed
 	if feed == nil {
