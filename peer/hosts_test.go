@@ -11,7 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -36,7 +35,7 @@ func (networklessDriver) RemoveNetwork(context.Context) error             { retu
 func (networklessDriver) Resolvers() []string                             { return nil }
 
 // withNetworkless runs the job "old" on each of three nodes. It then restarts the last one as the largest node, without a task network.
-func withNetworkless(t *testing.T, kind error, bug planted.Bug, test func(*testing.T, *peertest.Cluster, *peertest.Node)) {
+func withNetworkless(t *testing.T, kind error, test func(*testing.T, *peertest.Cluster, *peertest.Node)) {
 	peertest.Test(t, peertest.Options{Nodes: 3, Driver: "docker", Tunnels: true}, func(t *testing.T, c *peertest.Cluster) {
 		// In an isolated cluster, the node would run no containers.
 		c.Did(c.Nodes[0].Agent.SetIsolation(t.Context(), api.Isolation{Isolated: new(false)}))
@@ -48,7 +47,6 @@ func withNetworkless(t *testing.T, kind error, bug planted.Bug, test func(*testi
 		lacking := c.Nodes[2]
 		lacking.Capacity.CPUs *= 2
 		c.Reconfigure(func(n *peertest.Node, cfg *peer.Config) {
-			cfg.Bug = bug
 			if n == lacking {
 				cfg.Drivers[0] = networklessDriver{cfg.Drivers[0], kind}
 			}
@@ -72,7 +70,7 @@ func hasAlertsOfKind(c *peertest.Cluster, kind api.AlertKind, want int) func() s
 func TestNoTaskNetworkIsReported(t *testing.T) {
 	for name, kind := range map[string]error{"no network": runtime.ErrNoNetwork, "no gateway": runtime.ErrNoGateway} {
 		t.Run(name, func(t *testing.T) {
-			withNetworkless(t, kind, 0, func(t *testing.T, c *peertest.Cluster, lacking *peertest.Node) {
+			withNetworkless(t, kind, func(t *testing.T, c *peertest.Cluster, lacking *peertest.Node) {
 				c.Holds("the node has the cause", peertest.NodeIs(c.Nodes, lacking.Name, func(n api.Node) bool {
 					return n.Status == api.NodeReady && strings.HasSuffix(n.NoTaskNetwork, noNetworkCause)
 				}))
@@ -100,7 +98,7 @@ func TestNoTaskNetworkIsReported(t *testing.T) {
 }
 
 func TestWriteWarnsOfNoTaskNetwork(t *testing.T) {
-	withNetworkless(t, runtime.ErrNoNetwork, 0, func(t *testing.T, c *peertest.Cluster, lacking *peertest.Node) {
+	withNetworkless(t, runtime.ErrNoNetwork, func(t *testing.T, c *peertest.Cluster, lacking *peertest.Node) {
 		pinned := []string{"node.name==" + lacking.Name}
 		for name, test := range map[string]struct {
 			edit func(*api.Job)
@@ -128,7 +126,7 @@ func TestWriteWarnsOfNoTaskNetwork(t *testing.T) {
 }
 
 func TestNoTaskNetworkRanksLast(t *testing.T) {
-	withNetworkless(t, runtime.ErrNoNetwork, 0, func(_ *testing.T, c *peertest.Cluster, lacking *peertest.Node) {
+	withNetworkless(t, runtime.ErrNoNetwork, func(_ *testing.T, c *peertest.Cluster, lacking *peertest.Node) {
 		c.Run(time.Minute, peertest.Container("web", "web", 3))
 		c.Holds("the service prefers the other nodes", peertest.Running(0, "web", lacking))
 		c.NoStarts(15*time.Minute, "no task moves there later")
@@ -136,13 +134,6 @@ func TestNoTaskNetworkRanksLast(t *testing.T) {
 		c.Scale(c.Nodes[0], "web", 16)
 		c.Settle(time.Minute, c.Nodes...)
 		c.Holds("the node takes what does not fit elsewhere", peertest.Running(2, "web", lacking))
-	})
-
-	t.Run("planted bug", func(t *testing.T) {
-		withNetworkless(t, runtime.ErrNoNetwork, planted.IgnoresMissingNetwork, func(_ *testing.T, c *peertest.Cluster, lacking *peertest.Node) {
-			c.Run(time.Minute, peertest.Container("web", "web", 3))
-			c.Holds("a replica serves nothing", peertest.Running(1, "web", lacking))
-		})
 	})
 }
 

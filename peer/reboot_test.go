@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding/auctions"
 	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
@@ -19,11 +18,10 @@ import (
 // These tests shut down the hosts of a replicated site.
 
 // withSlowSite runs a site that needs 20 s to start, and then the test. An agent that stops announces a shutdown of its host.
-func withSlowSite(t *testing.T, nodes, replicas int, bug planted.Bug, test func(*testing.T, *peertest.Cluster)) {
+func withSlowSite(t *testing.T, nodes, replicas int, test func(*testing.T, *peertest.Cluster)) {
 	peertest.Test(t, peertest.Options{Nodes: nodes, Driver: "docker", OwnOracle: true}, func(t *testing.T, c *peertest.Cluster) {
 		c.Script(fake.Behaviour{Listens: []uint16{80}, StartTakes: time.Second, HealthyAfter: 20 * time.Second})
 		c.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) {
-			cfg.Bug = bug
 			cfg.HostStops = func() bool { return true }
 		})
 		c.Pass(10 * time.Second)
@@ -57,20 +55,19 @@ func countHealthy(nodes []*peertest.Node) (count int) {
 func TestRollingReboot(t *testing.T) {
 	for name, tt := range map[string]struct {
 		nodes, replicas int
-		bug             planted.Bug
-		wantOutage      bool
 	}{
 		"two nodes":                {nodes: 2, replicas: 2},
 		"three nodes":              {nodes: 3, replicas: 2},
 		"more replicas than nodes": {nodes: 2, replicas: 5},
-		"planted bug":              {nodes: 2, replicas: 2, bug: planted.StacksAfterShutdown, wantOutage: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withSlowSite(t, tt.nodes, tt.replicas, tt.bug, func(t *testing.T, c *peertest.Cluster) {
-				outage := false
+			withSlowSite(t, tt.nodes, tt.replicas, func(t *testing.T, c *peertest.Cluster) {
 				for _, n := range c.Nodes {
 					shutDownHost(n)
-					outage = outage || countHealthy(c.Nodes) == 0
+					if countHealthy(c.Nodes) == 0 {
+						t.Errorf("got no healthy task after the shutdown of %s, want one", n.Name)
+					}
+
 					c.Split([]*peertest.Node{n})
 					c.Pass(15 * time.Second)
 					c.Heal()
@@ -85,9 +82,6 @@ func TestRollingReboot(t *testing.T) {
 					}
 					c.Within(time.Minute, "the node is back", peertest.Ready(c.Nodes))
 				}
-				if outage != tt.wantOutage {
-					t.Errorf("outage: got %t, want %t", outage, tt.wantOutage)
-				}
 			})
 		})
 	}
@@ -95,7 +89,7 @@ func TestRollingReboot(t *testing.T) {
 
 func TestShutdownSpareWaitsForEmptyNode(t *testing.T) {
 	t.Run("late bid", func(t *testing.T) {
-		withSlowSite(t, 3, 2, 0, func(_ *testing.T, c *peertest.Cluster) {
+		withSlowSite(t, 3, 2, func(_ *testing.T, c *peertest.Cluster) {
 			victim := c.OwnerOf("web.0")
 			empty := c.Rest(victim, c.OwnerOf("web.1"))[0]
 			empty.SetEngineFaults(peertest.EngineFaults{Delay: time.Second})
@@ -110,7 +104,7 @@ func TestShutdownSpareWaitsForEmptyNode(t *testing.T) {
 	})
 
 	t.Run("still rebooting", func(t *testing.T) {
-		withSlowSite(t, 3, 2, 0, func(_ *testing.T, c *peertest.Cluster) {
+		withSlowSite(t, 3, 2, func(_ *testing.T, c *peertest.Cluster) {
 			victim := c.OwnerOf("web.0")
 			empty := c.Rest(victim, c.OwnerOf("web.1"))[0]
 			shutDownHost(empty)

@@ -17,7 +17,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
@@ -164,7 +163,7 @@ type breakable struct {
 }
 
 // withBreakable runs a job on three nodes, and then the test.
-func withBreakable(t *testing.T, job api.Job, bug planted.Bug, test func(*testing.T, breakable)) {
+func withBreakable(t *testing.T, job api.Job, test func(*testing.T, breakable)) {
 	behaviour := fake.Behaviour{Listens: []uint16{80}, StopTakes: 3 * time.Second}
 	if job.Image == "with-volume" {
 		behaviour.Kept = []string{"/data"}
@@ -180,7 +179,6 @@ func withBreakable(t *testing.T, job api.Job, bug planted.Bug, test func(*testin
 
 		c.Script(behaviour)
 		c.Reconfigure(func(n *peertest.Node, cfg *peer.Config) {
-			cfg.Bug = bug
 			cfg.BeforeWrite = b.hosts[n].write
 			cfg.Gateway = b.hosts[n].gateway
 			if options.Volumes {
@@ -230,7 +228,7 @@ func TestSelfTestMovesSite(t *testing.T) {
 		"host firewall":       {droppedEverything, "lost their network", 25 * time.Second, 30 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withBreakable(t, website(), 0, func(t *testing.T, b breakable) {
+			withBreakable(t, website(), func(t *testing.T, b breakable) {
 				b.set(tt.defect, b.victim)
 				t.Log("served after", b.Within(tt.served, "the site is served", servedWithout(b.Cluster, b.victim, 1)))
 				b.Within(15*time.Second, "the cause is named", b.blames(1, tt.cause))
@@ -246,17 +244,10 @@ func TestSelfTestMovesSite(t *testing.T) {
 			})
 		})
 	}
-
-	t.Run("planted bug", func(t *testing.T) {
-		withBreakable(t, website(), planted.SparesNoFaultyNode, func(_ *testing.T, b breakable) {
-			b.set(detachedContainers, b.victim)
-			b.NoStarts(time.Minute, "without spares")
-		})
-	})
 }
 
 func TestSelfTestPowerCutWhileDiskHangs(t *testing.T) {
-	withBreakable(t, website(), 0, func(t *testing.T, b breakable) {
+	withBreakable(t, website(), func(t *testing.T, b breakable) {
 		other := peertest.Container("other", "other", 1)
 		b.Run(time.Minute, other)
 		sound := b.OwnerOf("other.0")
@@ -272,7 +263,7 @@ func TestSelfTestPowerCutWhileDiskHangs(t *testing.T) {
 }
 
 func TestSelfTestTaskLeavesBeforeItStarts(t *testing.T) {
-	withBreakable(t, website(), 0, func(_ *testing.T, b breakable) {
+	withBreakable(t, website(), func(_ *testing.T, b breakable) {
 		b.Scale(b.victim, "web", 2)
 		b.Pass(time.Minute)
 		empty := b.Rest(b.victim, b.OwnerOf("web.1"))[0]
@@ -286,7 +277,7 @@ func TestSelfTestTaskLeavesBeforeItStarts(t *testing.T) {
 }
 
 func TestSelfTestNetworkLostDuringBadUpdate(t *testing.T) {
-	withBreakable(t, website(), 0, func(_ *testing.T, b breakable) {
+	withBreakable(t, website(), func(_ *testing.T, b breakable) {
 		b.Play(func(s runtime.Spec) fake.Behaviour {
 			if s.Image == "deaf" {
 				return fake.Behaviour{Listens: []uint16{}}
@@ -309,18 +300,14 @@ func TestSelfTestStopsLoneWorkerFirst(t *testing.T) {
 }
 
 func testStopsLoneWorkerFirst(t *testing.T, d defect) {
-	for bug, want := range map[planted.Bug]int{0: 1, planted.OverlapsLoneWorker: 2} {
-		t.Run(fmt.Sprint("bug ", bug), func(t *testing.T) {
-			withBreakable(t, peertest.Container("worker", "worker", 1), bug, func(t *testing.T, b breakable) {
-				began := b.Now()
-				b.set(d, b.victim)
-				t.Log("moved after", b.Within(90*time.Second, "the worker moves", peertest.Running(1, "worker", b.Rest(b.victim)...)))
-				if _, got, _ := b.Extremes("worker", began); got != want {
-					t.Errorf("got up to %d instances, want %d", got, want)
-				}
-			})
-		})
-	}
+	withBreakable(t, peertest.Container("worker", "worker", 1), func(t *testing.T, b breakable) {
+		began := b.Now()
+		b.set(d, b.victim)
+		t.Log("moved after", b.Within(90*time.Second, "the worker moves", peertest.Running(1, "worker", b.Rest(b.victim)...)))
+		if _, got, _ := b.Extremes("worker", began); got != 1 {
+			t.Errorf("got up to %d instances, want 1", got)
+		}
+	})
 }
 
 func TestSelfTestFailover(t *testing.T) {
@@ -329,7 +316,7 @@ func TestSelfTestFailover(t *testing.T) {
 	job.FailoverAfter = api.Duration(time.Minute)
 
 	t.Run("read-only disk", func(t *testing.T) {
-		withBreakable(t, job, 0, func(t *testing.T, b breakable) {
+		withBreakable(t, job, func(t *testing.T, b breakable) {
 			began := b.Now()
 			b.set(readOnlyDisk, b.victim)
 			t.Log("moved after", b.Within(2*time.Minute, "the task fails over", peertest.Running(1, "db", b.Rest(b.victim)...)))
@@ -344,15 +331,13 @@ func TestSelfTestFailover(t *testing.T) {
 	for name, tt := range map[string]struct {
 		defect defect
 		shared bool
-		bug    planted.Bug
 	}{
 		"hung disk":    {defect: hungDisk},
 		"full disk":    {defect: fullDisk},
 		"shared fault": {defect: readOnlyDisk, shared: true},
-		"planted bug":  {defect: readOnlyDisk, bug: planted.RenewsWithoutDisk},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withBreakable(t, job, tt.bug, func(_ *testing.T, b breakable) {
+			withBreakable(t, job, func(_ *testing.T, b breakable) {
 				b.set(tt.defect, b.victim)
 				if tt.shared {
 					b.set(tt.defect, b.Nodes...)
@@ -375,7 +360,7 @@ func TestSelfTestSharedFaultStopsNothing(t *testing.T) {
 	job.Replicas = 3
 	for name, d := range map[string]defect{"hung": hungDisk, "read-only": readOnlyDisk, "network": detachedContainers} {
 		t.Run(name, func(t *testing.T) {
-			withBreakable(t, job, 0, func(t *testing.T, b breakable) {
+			withBreakable(t, job, func(t *testing.T, b breakable) {
 				b.Run(time.Minute, peertest.Container("worker", "worker", 1))
 				b.Pass(time.Minute)
 
@@ -427,7 +412,7 @@ func TestSelfTestRaisesNoFalseAlarm(t *testing.T) {
 		job := website()
 		job.CapAdd = tt.capAdd
 		t.Run(name, func(t *testing.T) {
-			withBreakable(t, job, 0, func(_ *testing.T, b breakable) {
+			withBreakable(t, job, func(_ *testing.T, b breakable) {
 				began := b.Now()
 				tt.disturb(b)
 				b.Pass(2 * time.Minute)
@@ -439,7 +424,7 @@ func TestSelfTestRaisesNoFalseAlarm(t *testing.T) {
 }
 
 func TestSelfTestOnlyReportsNetworkThatNeverWorked(t *testing.T) {
-	withBreakable(t, website(), 0, func(t *testing.T, b breakable) {
+	withBreakable(t, website(), func(t *testing.T, b breakable) {
 		b.set(detachedContainers, b.victim)
 		testkit.Must(t, os.Remove(filepath.Join(b.victim.DataDir, identity.NetworkTest)))
 		b.Restart(b.victim)
@@ -456,7 +441,7 @@ func TestSelfTestOnlyReportsNetworkThatNeverWorked(t *testing.T) {
 }
 
 func TestSelfTestRemembersThatNetworkWorked(t *testing.T) {
-	withBreakable(t, website(), 0, func(_ *testing.T, b breakable) {
+	withBreakable(t, website(), func(_ *testing.T, b breakable) {
 		b.set(droppedForwarding, b.victim)
 		b.Restart(b.victim)
 		b.Within(30*time.Second, "the site is served", servedWithout(b.Cluster, b.victim, 1))
@@ -466,7 +451,7 @@ func TestSelfTestRemembersThatNetworkWorked(t *testing.T) {
 func TestSelfTestRemembersLostNetwork(t *testing.T) {
 	job := peertest.Container("db", "db", 1)
 	job.Volumes = []api.Volume{{Type: "bind", Source: t.TempDir(), Target: "/data"}}
-	withBreakable(t, job, 0, func(t *testing.T, b breakable) {
+	withBreakable(t, job, func(t *testing.T, b breakable) {
 		b.set(droppedForwarding, b.victim)
 		b.NoStarts(3*time.Minute, "for a task with data")
 		b.Holds("the task runs", peertest.Running(1, "db", b.victim))
@@ -496,7 +481,7 @@ func TestSelfTestEmptyNodeNeedsAnAnswer(t *testing.T) {
 		"filtered ports": {meanwhile: func(breakable) {}, repaired: filteredPorts},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withBreakable(t, website(), 0, func(_ *testing.T, b breakable) {
+			withBreakable(t, website(), func(_ *testing.T, b breakable) {
 				b.set(droppedEverything, b.victim)
 				b.Pass(time.Minute)
 				tt.meanwhile(b)
@@ -533,23 +518,22 @@ func anonymousFile(t *testing.T, n *peertest.Node) string {
 
 func TestSelfTestKeepsAnonymousVolume(t *testing.T) {
 	job := peertest.Container("cache", "with-volume", 1)
-	for bug, want := range map[planted.Bug]string{0: "written", planted.StrandsAfterFault: ""} {
-		t.Run(fmt.Sprint("bug ", bug), func(t *testing.T) {
-			withBreakable(t, job, bug, func(t *testing.T, b breakable) {
-				testkit.Must(t, os.WriteFile(anonymousFile(t, b.victim), []byte("written"), 0o600))
-				b.set(detachedContainers, b.victim)
-				t.Log("moved after", b.Within(time.Minute, "the task moves", peertest.Running(1, "cache", b.Rest(b.victim)...)))
+	t.Run("moves", func(t *testing.T) {
+		const want = "written"
+		withBreakable(t, job, func(t *testing.T, b breakable) {
+			testkit.Must(t, os.WriteFile(anonymousFile(t, b.victim), []byte(want), 0o600))
+			b.set(detachedContainers, b.victim)
+			t.Log("moved after", b.Within(time.Minute, "the task moves", peertest.Running(1, "cache", b.Rest(b.victim)...)))
 
-				b.NoStarts(10*time.Second, "after the move")
-				if got, err := os.ReadFile(anonymousFile(t, b.OwnerOf("cache.0"))); string(got) != want {
-					t.Errorf("got %q, %v in the volume, want %q", got, err, want)
-				}
-			})
+			b.NoStarts(10*time.Second, "after the move")
+			if got, err := os.ReadFile(anonymousFile(t, b.OwnerOf("cache.0"))); string(got) != want {
+				t.Errorf("got %q, %v in the volume, want %q", got, err, want)
+			}
 		})
-	}
+	})
 
 	t.Run("failing transfer", func(t *testing.T) {
-		withBreakable(t, job, 0, func(t *testing.T, b breakable) {
+		withBreakable(t, job, func(t *testing.T, b breakable) {
 			for range 100 {
 				b.victim.FailNextCall("VolumeFiles")
 			}
@@ -568,7 +552,7 @@ func TestSelfTestKeepsAnonymousVolume(t *testing.T) {
 
 func TestSelfTestStoppedEngine(t *testing.T) {
 	t.Run("with its containers", func(t *testing.T) {
-		withBreakable(t, website(), 0, func(_ *testing.T, b breakable) {
+		withBreakable(t, website(), func(_ *testing.T, b breakable) {
 			b.set(stoppedEngine, b.victim)
 			b.Within(12*time.Second, "the site is served", servedWithout(b.Cluster, b.victim, 1))
 			b.Within(time.Minute, "the cause is named", b.blames(1, "Docker"))
@@ -582,14 +566,12 @@ func TestSelfTestStoppedEngine(t *testing.T) {
 	for name, tt := range map[string]struct {
 		job    api.Job
 		defect defect
-		bug    planted.Bug
 	}{
 		"live-restore": {job: website(), defect: liveRestore},
 		"lone worker":  {job: peertest.Container("worker", "worker", 1), defect: stoppedEngine},
-		"planted bug":  {job: website(), defect: stoppedEngine, bug: planted.SparesNoFaultyNode},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withBreakable(t, tt.job, tt.bug, func(_ *testing.T, b breakable) {
+			withBreakable(t, tt.job, func(_ *testing.T, b breakable) {
 				b.set(tt.defect, b.victim)
 				b.NoStarts(55*time.Second, "in the first minute")
 				b.Within(20*time.Second, "the task moves", peertest.Running(1, tt.job.Name, b.Rest(b.victim)...))
@@ -601,7 +583,7 @@ func TestSelfTestStoppedEngine(t *testing.T) {
 func TestFailedEngineCallsArePaced(t *testing.T) {
 	for d, limit := range map[defect]int32{stoppedEngine: 7, failingStops: 61, failingRemovals: 61} {
 		t.Run(fmt.Sprint("defect ", d), func(t *testing.T) {
-			withBreakable(t, website(), 0, func(t *testing.T, b breakable) {
+			withBreakable(t, website(), func(t *testing.T, b breakable) {
 				b.set(d, b.victim)
 				b.RemoveJob(b.victim, "web")
 				b.Pass(time.Minute)
@@ -614,21 +596,10 @@ func TestFailedEngineCallsArePaced(t *testing.T) {
 			})
 		})
 	}
-
-	t.Run("planted bug", func(t *testing.T) {
-		withBreakable(t, website(), planted.RetriesAtOnce, func(t *testing.T, b breakable) {
-			b.set(failingStops, b.victim)
-			b.RemoveJob(b.victim, "web")
-			b.Pass(5 * time.Second)
-			if got := b.hosts[b.victim].failedCalls.Load(); got <= 61 {
-				t.Errorf("got %d failed calls, want more than 61", got)
-			}
-		})
-	})
 }
 
 func TestWriteWhileDiskBeginsToHang(t *testing.T) {
-	withBreakable(t, website(), 0, func(t *testing.T, b breakable) {
+	withBreakable(t, website(), func(t *testing.T, b breakable) {
 		b.set(hungDisk, b.victim)
 		written, err := b.victim.Agent.Submit(t.Context(), peertest.Container("first", "first", 1), api.WriteOptions{})
 		if err != nil || written.Disks < 1 || written.Disks > 2 {
@@ -646,7 +617,7 @@ func TestWriteWhileDiskBeginsToHang(t *testing.T) {
 func TestSelfTestEndsHandoverToHungNode(t *testing.T) {
 	job := withVolume()
 	job.Copies = 2
-	withBreakable(t, job, 0, func(t *testing.T, b breakable) {
+	withBreakable(t, job, func(t *testing.T, b breakable) {
 		began := b.Now()
 		target := b.Rest(b.victim)[0]
 		b.Did(b.victim.Agent.MoveTask(t.Context(), "db.0", api.Moving{Node: target.Name}))
@@ -673,7 +644,7 @@ func TestSelfTestEndsHandoverToHungNode(t *testing.T) {
 }
 
 func TestBlockedPortIsNamedWithinAMinute(t *testing.T) {
-	withBreakable(t, website(), 0, func(t *testing.T, b breakable) {
+	withBreakable(t, website(), func(t *testing.T, b breakable) {
 		others := b.Rest(b.victim)
 		for _, n := range others {
 			b.Net.BlockPort(n.Name, b.victim.Name, 7072)

@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
@@ -141,18 +140,15 @@ func TestFlappingNodeLosesItsStatelessTasks(t *testing.T) {
 func TestSpareLeavesRoomForADownService(t *testing.T) {
 	for _, tt := range []struct {
 		name                string
-		bug                 planted.Bug
 		workerCPUs          api.CPUs
 		wantWeb, wantWorker int
 	}{
-		{"room for one", planted.None, 2000, 1, 1},
-		{"room for both", planted.None, 1000, 2, 1},
-		{"planted bug", planted.SparesJumpQueue, 2000, 2, 0},
+		{"room for one", 2000, 1, 1},
+		{"room for both", 1000, 2, 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			options := peertest.Options{Nodes: 2, Capacity: api.Resources{CPUs: 4000, Memory: 8 << 30}, OwnOracle: true}
 			peertest.Test(t, options, func(_ *testing.T, c *peertest.Cluster) {
-				c.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = tt.bug })
 				web, worker := peertest.Service("web", 2), peertest.Service("worker", 1)
 				web.Resources.CPUs = 1500
 				worker.Resources.CPUs = tt.workerCPUs

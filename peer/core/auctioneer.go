@@ -40,11 +40,8 @@ func (au *Auctioneer) plan(w *world.World) []action.Action {
 	au.rankCache.Begin()
 	w.RankCache = &au.rankCache
 
-	// A planted fault changes the world behind the index's back, so all jobs are planned then.
-	if au.faults.World == nil {
-		w.Jobs = au.steady.JobsToPlan(w)
-		au.checkSkippedJobs(w)
-	}
+	w.Jobs = au.steady.JobsToPlan(w)
+	au.checkSkippedJobs(w)
 
 	// The memory map is copy-on-write, so w.Memory must be refreshed after each of the following steps.
 	for key, vacancy := range plan.VacancyUpdates(w, au.cfg.Random) {

@@ -11,7 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -258,9 +257,6 @@ func auctionCandidates(w *world.World, auction action.Auction) []bidding.Candida
 	all := candidates(w.Nodes)
 	isSilent := func(candidate bidding.Candidate) bool { return w.Node(candidate.ID).IsSilent() }
 
-	if w.Bug == planted.SkipsSilentBidders {
-		return slices.DeleteFunc(all, isSilent) // simulated fault: skip them in every auction
-	}
 	if auction.Spare && !auction.LastGood {
 		barred := w.NodesBarredFromSpare(w.Job(auction.Job), auctionSlotKey(auction, auction.Slots[0])) // the slots have one owner
 		all = slices.DeleteFunc(all, func(candidate bidding.Candidate) bool { return barred[candidate.ID] })

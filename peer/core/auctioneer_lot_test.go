@@ -40,24 +40,19 @@ func TestNextAwardIsAboveWhatWasAccepted(t *testing.T) {
 }
 
 // A node refuses an award that is for an older version of the job than the one it knows, even if
-// it cannot read the newer one. Otherwise it would run a task that the user has replaced. With
-// the check turned off, the node accepts the award.
+// it cannot read the newer one. Otherwise it would run a task that the user has replaced.
 func TestAwardOfOldVersionIsRefused(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	for _, checks := range []bool{true, false} {
-		c, table, old := nodetest.NewCore(t, now, new([]members.Member))
-		next := old
-		next.Stamp.Minor++
-		next.Value = []byte(`{"spec":{"name":"web","driver":"fake"},"format":99}`)
-		c.Table.Apply(now, table.Load(now, next).Changed, nil)
-		if !checks {
-			c.Plant(core.Faults{Standing: func(st *bidding.SlotView) { st.SameJob = true }})
-		}
-		accepted, refusals := c.Bidder.Accept("b",
-			bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, old, nil, now)
-		if took := len(accepted) == 1; took == checks || checks && refusals[0].Code != bidding.CodeStaleJob {
-			t.Errorf("version check %v: the node accepted %d slots, refusals %+v", checks, len(accepted), refusals)
-		}
+	c, table, old := nodetest.NewCore(t, now, new([]members.Member))
+	next := old
+	next.Stamp.Minor++
+	next.Value = []byte(`{"spec":{"name":"web","driver":"fake"},"format":99}`)
+	c.Table.Apply(now, table.Load(now, next).Changed, nil)
+
+	accepted, refusals := c.Bidder.Accept("b",
+		bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 1}}}, old, nil, now)
+	if len(accepted) != 0 || refusals[0].Code != bidding.CodeStaleJob {
+		t.Errorf("got %d accepted slots and the refusals %+v, want a refusal as stale", len(accepted), refusals)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -48,7 +47,7 @@ func (bd *Bidder) withheldFrom(
 	w *world.World, spec *api.Job, key record.SlotKey, siblings map[api.NodeID]int, forSpare bool,
 ) bidding.WithheldCapacity {
 	withheld := bd.withheldForSeats(w, spec, key, siblings, forSpare)
-	if len(bd.waitingJobs()) == 0 || w.Bug == planted.GivesRoomAway {
+	if len(bd.waitingJobs()) == 0 {
 		return withheld
 	}
 

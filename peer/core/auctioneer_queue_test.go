@@ -15,7 +15,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -35,9 +34,8 @@ func enqueue(f *nodetest.Fleet, name string, cpus api.CPUs, priority int) api.Jo
 }
 
 // emptyNode returns a cluster of one node that runs nothing.
-func emptyNode(t *testing.T, bug planted.Bug) *nodetest.Fleet {
+func emptyNode(t *testing.T) *nodetest.Fleet {
 	f := nodetest.NewFleet(t, 1, 0, 0)
-	f.Plant(core.Faults{Bug: bug})
 	f.Nodes[0].Tags = maps.Clone(f.Nodes[0].Tags)
 	f.Nodes[0].Tags[world.TagFree] = f.Nodes[0].Tags[world.TagCapacity]
 	return f
@@ -45,53 +43,49 @@ func emptyNode(t *testing.T, bug planted.Bug) *nodetest.Fleet {
 
 // A node holds only a few auctions at once, so their order decides who waits.
 func TestAuctionsFollowTheQueue(t *testing.T) {
-	for bug, wantInOrder := range map[planted.Bug]bool{0: true, planted.AuctionsByName: false} {
-		f := emptyNode(t, bug)
-		want := []string{"urgent", "web"} // every fleet has the service web
-		for i := 9; i > 0; i-- {
-			want = append(want, enqueue(f, fmt.Sprint("batch-", i), 100, 0).Name)
-		}
-		enqueue(f, "urgent", 100, 5)
+	f := emptyNode(t)
+	want := []string{"urgent", "web"} // every fleet has the service web
+	for i := 9; i > 0; i-- {
+		want = append(want, enqueue(f, fmt.Sprint("batch-", i), 100, 0).Name)
+	}
+	enqueue(f, "urgent", 100, 5)
 
-		var got []string
-		for _, a := range nodetest.Tick(f.Core, f.Now.Add(time.Second)) {
-			if auction, ok := a.(action.Auction); ok {
-				got = append(got, auction.Job)
-			}
+	var got []string
+	for _, a := range nodetest.Tick(f.Core, f.Now.Add(time.Second)) {
+		if auction, ok := a.(action.Auction); ok {
+			got = append(got, auction.Job)
 		}
-		if slices.Equal(got, want) != wantInOrder {
-			t.Errorf("with bug %d: got the auctions %v, want them in the order %v: %t", bug, got, want, wantInOrder)
-		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got the auctions %v, want them in the order %v", got, want)
 	}
 }
 
 // No auction is held here, as if the coordinator of the head were absent.
 func TestWaiterThatLeavesCapacityUnusedIsSkipped(t *testing.T) {
-	for bug, wantSkipped := range map[planted.Bug]bool{0: true, planted.SkipsNoWaiter: false} {
-		f := emptyNode(t, bug)
-		enqueue(f, "head", 7000, 0)
-		next := enqueue(f, "next", 7000, 0)
-		bidsAfter := func(seconds int) bool {
-			for range seconds {
-				f.Now = f.Now.Add(time.Second)
-				nodetest.Tick(f.Core, f.Now)
-			}
-			call := bidding.Call{Wire: wire.MaxVersion, Job: next, Incarnation: f.Table.Job("next").Incarnation(), Slots: []int{0}}
-			return len(f.Bidder.Bid("other", call, core.LocalFacts{}, f.Now).Scores) > 0
+	f := emptyNode(t)
+	enqueue(f, "head", 7000, 0)
+	next := enqueue(f, "next", 7000, 0)
+	bidsAfter := func(seconds int) bool {
+		for range seconds {
+			f.Now = f.Now.Add(time.Second)
+			nodetest.Tick(f.Core, f.Now)
 		}
+		call := bidding.Call{Wire: wire.MaxVersion, Job: next, Incarnation: f.Table.Job("next").Incarnation(), Slots: []int{0}}
+		return len(f.Bidder.Bid("other", call, core.LocalFacts{}, f.Now).Scores) > 0
+	}
 
-		if bidsAfter(25) {
-			t.Errorf("with bug %d: the node bids for the second job after 25 s, want it to keep its capacity for the first", bug)
-		}
-		if got := bidsAfter(10); got != wantSkipped {
-			t.Errorf("with bug %d: the node bids for the second job after 35 s: got %t, want %t", bug, got, wantSkipped)
-		}
+	if bidsAfter(25) {
+		t.Error("the node bids for the second job after 25 s, want it to keep its capacity for the first")
+	}
+	if !bidsAfter(10) {
+		t.Error("got no bid for the second job after 35 s, want one")
 	}
 }
 
 // The award of a task that runs at most once is recorded on other nodes before its node accepts it.
 func TestRecordedAwardKeepsItsCapacity(t *testing.T) {
-	f := emptyNode(t, 0)
+	f := emptyNode(t)
 	enqueue(f, "once", 7000, 0)
 	enqueue(f, "next", 7000, 0)
 	j, node := f.Table.Job("once"), f.Nodes[0].ID
@@ -129,10 +123,5 @@ func TestBidCountsTasksThatOnlyTheCallShows(t *testing.T) {
 		if got := len(f.Bidder.Bid("other", call, core.LocalFacts{}, f.Now).Scores); got != want {
 			t.Errorf("with %d tasks on the other node: got %d offers, want %d", placed, got, want)
 		}
-	}
-
-	f.Plant(core.Faults{Bug: planted.IgnoresUnseenTasks})
-	if got := len(f.Bidder.Bid("other", call, core.LocalFacts{}, f.Now).Scores); got != 1 {
-		t.Errorf("with the planted bug: got %d offers, want 1", got)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // A slot that must never run twice is released before it is moved. A node that would take the slot refuses while its
@@ -46,7 +45,7 @@ func (au *Auctioneer) releaseRequests(auction action.Auction, result bidding.Res
 		// In a repair, the refusal means that the bidder sees the owner alive. The task then keeps running, unless it is stuck.
 		w := au.view(now)
 		mustStop := auction.Move || assignment.Stuck(job.Spec, now.Sub(w.SlotChangedAt(key)))
-		if !mustStop && w.Bug != planted.ReleasesForRepair {
+		if !mustStop {
 			continue
 		}
 

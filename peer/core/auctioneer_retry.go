@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -348,10 +347,6 @@ func (au *Auctioneer) backOffMove(
 // retryOnFreedCapacity ends the backoff of tasks that are waiting to be placed or moved, if a node may be able to accept
 // them now.
 func (au *Auctioneer) retryOnFreedCapacity(w *world.World, queue *capacity.Queue) {
-	if w.Bug == planted.IgnoresFreedRoom {
-		return // simulated fault: keep backing off
-	}
-
 	improved := au.trackImprovedNodes(w)
 	cache := capacityCache{}
 	for key, memory := range au.memory {
@@ -369,7 +364,7 @@ func (au *Auctioneer) retryOnFreedCapacity(w *world.World, queue *capacity.Queue
 			continue
 		}
 
-		if isBlockedByQueue(w, queue, key.Job) {
+		if queue.Blocks(key.Job) {
 			// A slot that already waits for capacity is retried when its turn comes.
 			if !vacancy.WaitsForCapacity && anyMayAccept(w, improved, job, key) {
 				au.retryInTurn(key, w.Now)
@@ -388,14 +383,6 @@ func (au *Auctioneer) retryOnFreedCapacity(w *world.World, queue *capacity.Queue
 			au.writableMemory(key).Vacancy.RetryAt = w.Now
 		}
 	}
-}
-
-// isBlockedByQueue reports whether the job has to wait for its turn in the queue.
-func isBlockedByQueue(w *world.World, queue *capacity.Queue, job string) bool {
-	if w.Bug == planted.AuctionsByName {
-		return false // simulated fault: ignore the queue
-	}
-	return queue.Blocks(job)
 }
 
 // capacityCache remembers for one tick whether any node has capacity, by job or by slot.

@@ -7,7 +7,6 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/wire"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -108,11 +107,6 @@ func (bd *Bidder) inspectOffer(
 		view.Rival = w.NameOf(rival)
 		view.RivalFor = bidding.RivalWindow - w.Now.Sub(calledAt)
 	}
-
-	// Only tests and the simulator inject faults.
-	if bd.faults.Standing != nil {
-		bd.faults.Standing(&view)
-	}
 	return &view
 }
 
@@ -129,9 +123,6 @@ func (bd *Bidder) decideOffer(
 ) bidding.Verdict {
 	state := bd.stateFor(w, view.Job, offer.key.Incarnation, hashOf(offer.job), []int{offer.slot.Slot})
 	state.Withheld = withheld
-	if w.Bug == planted.ChecksApartInBidsOnly {
-		state.Apart = bidding.Apart{} // simulated fault: rely on the bid
-	}
 
 	// The auctioneer may not know of a sibling yet, and one award can have several spares.
 	isSpare := reason.Kind(offer.slot.ReasonCode) == reason.KindSpare
@@ -139,11 +130,7 @@ func (bd *Bidder) decideOffer(
 		state.Unsuitable = temporaryRefusal(bidding.CodeMaxPerNode, sparePause, reason.New(reason.SpareAddsNoNode).String())
 	}
 
-	checkUsage := offer.slot.MinSpare > 0 // the award depends on spare memory
-	if w.Bug == planted.TrustsOldBids {
-		checkUsage = false // simulated fault: rely on the usage at the time of the bid
-	}
-	if checkUsage {
+	if offer.slot.MinSpare > 0 { // the award depends on spare memory
 		state.Use = bd.scoredUse(w)
 	}
 

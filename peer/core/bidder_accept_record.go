@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -44,7 +43,7 @@ func (bd *Bidder) acceptedRecord(w *world.World, offer *slotOffer, verdict biddi
 		// The hash stays, so that the update can still be rolled back.
 		assignment.OldInstance = nil
 		assignment.ReplacedHash = job.Hash
-	case monitorsRebalance(w, assignment):
+	case monitorsRebalance(assignment):
 		assignment.ReplacedHash = job.Hash
 	default:
 		assignment.ReplacedHash = fallbackHash(job, assignment, previous)
@@ -152,7 +151,7 @@ func (bd *Bidder) inheritHistory(job *record.Job, assignment, previous *record.A
 	}
 
 	// A restart of the job changes the hash, and so gives the task all of its attempts again.
-	if sameVersion && bd.faults.Bug != planted.ForgetsAttempts {
+	if sameVersion {
 		assignment.UsedAttempts = previous.UsedAttemptsAt(job, now)
 	}
 
@@ -164,10 +163,7 @@ func (bd *Bidder) inheritHistory(job *record.Job, assignment, previous *record.A
 
 // monitorsRebalance reports whether the assignment results from a rebalance. Such a task is monitored like an update,
 // since the old instance can keep serving.
-func monitorsRebalance(w *world.World, assignment *record.Assignment) bool {
-	if w.Bug == planted.RebalancesUnproven {
-		return false // simulated fault: trust the moved task immediately
-	}
+func monitorsRebalance(assignment *record.Assignment) bool {
 	return assignment.AuctionKind == reason.KindRebalanced
 }
 

@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/plan"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -20,10 +19,6 @@ import (
 func (bd *Bidder) withheldForSeats(
 	w *world.World, spec *api.Job, key record.SlotKey, siblings map[api.NodeID]int, forSpare bool,
 ) bidding.WithheldCapacity {
-	if w.Bug == planted.KeepsNoRoom {
-		return nil // simulated fault: ignore the queue
-	}
-
 	job := bd.index.Job(key.Job)
 	inTable := matchesIncarnation(job, key)
 	waiting := bd.waitingJobs()
@@ -31,7 +26,7 @@ func (bd *Bidder) withheldForSeats(
 	// A spare also competes with the services that its node is about to take down.
 	original := w.AssignmentOf(key)
 	isSpare := inTable && original != nil && (forSpare || w.NeedsSpare(job, original))
-	if isSpare && w.Bug != planted.SparesJumpQueue {
+	if isSpare {
 		var down []string
 		w, down = w.AssumingLoss(original.Owner())
 		waiting = slices.Concat(waiting, down)
@@ -62,7 +57,7 @@ func (bd *Bidder) withheldForSeats(
 // in siblings but this node's table lacks. A call can overtake the records of the previous auction,
 // and this node must not expect a waiting task to get the capacity which that auction has taken.
 func unseenReservations(w *world.World, spec *api.Job, siblings map[api.NodeID]int) map[api.NodeID]api.Resources {
-	if len(siblings) == 0 || w.Bug == planted.IgnoresUnseenTasks {
+	if len(siblings) == 0 {
 		return nil
 	}
 

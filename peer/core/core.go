@@ -12,11 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -147,7 +144,6 @@ type basis struct {
 	log    logrus.FieldLogger
 	writer record.Writer
 	index  *index.Index
-	faults Faults
 }
 
 // A viewFunc returns what the node knows now, see [Core.view].
@@ -337,25 +333,6 @@ func NewWriter(node api.NodeID, boot string) record.Writer {
 	return record.Writer(string(node) + "." + boot)
 }
 
-// Faults lets the simulator deliberately break design rules, to show that they are needed. Each function modifies the
-// input or output of a decision, and may be nil.
-type Faults struct {
-	World    func(*world.World)
-	Local    func(*reconcile.State)
-	Actions  func([]action.Action, *reconcile.State) []action.Action
-	Bidder   func(*bidding.Bidder)
-	Standing func(*bidding.SlotView)
-
-	Bug planted.Bug // breaks a rule that none of the functions can reach
-}
-
-// Plant injects faults into the node. Only tests and the simulator call it.
-func (c *Core) Plant(faults Faults) {
-	c.faults = faults
-	c.index.Bug = faults.Bug
-	c.Volumes.Plant(faults.Bug)
-}
-
 // SetRandom replaces Config.Random. Only tests call it.
 func (c *Core) SetRandom(random func() float64) { c.cfg.Random = random }
 
@@ -414,5 +391,4 @@ func (c *Core) attachIndex(w *world.World, idx *index.Index) {
 	w.SlotChangedAt = idx.ChangedAt
 	w.Memory = c.Auctioneer.memory
 	w.AuctionInProgress = c.Auctioneer.auctions
-	w.Bug = c.faults.Bug
 }

@@ -63,15 +63,6 @@ func (c *Core) decide(w *world.World, now time.Time) []action.Action {
 	local := c.Tasks.localState(w)
 	w.Memory = c.Auctioneer.memory // the map may have been copied on write since the view was built
 
-	// Only tests and the simulator inject faults.
-	if c.faults.World != nil {
-		w.Jobs = slices.DeleteFunc(c.index.SortedJobs(), c.Table.isUnreadable)
-		c.faults.World(w)
-	}
-	if c.faults.Local != nil {
-		c.faults.Local(local)
-	}
-
 	c.Tasks.reclaim(w, local)
 	c.Tasks.stopForFault(w, local)
 	planned := c.Auctioneer.plan(w)
@@ -82,9 +73,6 @@ func (c *Core) decide(w *world.World, now time.Time) []action.Action {
 		reconcile.Reconcile(local),
 		c.Volumes.Reconcile(w),
 	)
-	if c.faults.Actions != nil {
-		actions = c.faults.Actions(actions, local)
-	}
 
 	remaining := c.Tasks.recordActions(actions, now)
 	c.Tasks.watchHooks(local.Now)

@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -96,10 +95,6 @@ func (d *Departure) noteLeaving(w *world.World) {
 
 	mayReceiveData := w.Now.Sub(d.leavingSince) < senderWait && d.expectsVolume(w)
 	d.awaitsVolumes = d.holdsNeededData(w) || mayReceiveData
-
-	if d.faults.Bug == planted.LeavesEarly {
-		d.awaitsVolumes = false // simulated fault: leave without waiting for data
-	}
 }
 
 // holdsNeededData reports whether this node has named or anonymous volumes that a job needs.

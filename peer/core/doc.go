@@ -29,7 +29,6 @@
 // From the bottom up. None of them imports core.
 //
 //	reason          explanations: a code for decisions, and a message for users
-//	planted         bugs that the simulator plants to test itself
 //	record          the keys and records of the table, and which of two records wins
 //	rights          what a deploy token may do
 //	index           the decoded table

@@ -8,7 +8,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/plan"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -100,10 +99,6 @@ type DownMembers map[api.NodeID]bool
 // up after it starts, and after a stall, in which its process did not run. New stalls are detected here, because a
 // request may arrive before the next tick.
 func (f *Freshness) catchUpAt(now time.Time) *catchUp {
-	if f.faults.Bug == planted.ActsAfterSleep {
-		return f.catchUp // simulated fault: ignore stalls
-	}
-
 	stall := f.stallBefore(now)
 	if stall == 0 || !f.phase.isOperating() {
 		return f.catchUp
@@ -178,9 +173,6 @@ func (f *Freshness) hasWitness(wait *catchUp, nodes map[api.NodeID]*world.Node) 
 		if !wait.synced[id] || !node.MayCoordinate() {
 			continue
 		}
-		if f.faults.Bug == planted.TrustsAnyWitness {
-			return true // simulated fault: accept a member with a stale view
-		}
 		if !node.Stale {
 			return true
 		}
@@ -233,9 +225,6 @@ func (f *Freshness) needsSyncs(wait *catchUp, now time.Time) bool {
 
 	switch wait.cause {
 	case booted:
-		if f.faults.Bug == planted.ActsAfterBoot {
-			return false // simulated fault: do not catch up after a boot
-		}
 		return !f.cfg.Fresh // the first node of a new cluster has missed nothing
 	case lagged:
 		return len(wait.synced) == 0 // after a brief lag, one member is enough

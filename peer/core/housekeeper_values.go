@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -224,18 +223,11 @@ func (h *housekeeper) unusedValues(w *world.World) []*record.Deployed {
 
 // isDeploying reports whether a deploy of the project is in progress.
 func (h *housekeeper) isDeploying(w *world.World, project string) bool {
-	if w.Bug == planted.CollectsDuringDeploy {
-		return false // simulated fault: ignore running deploys
-	}
 	return h.index.ProjectLocks[project].Held(w.Now)
 }
 
 // seesAllReferences reports whether this node has, and can read, every record that could reference a deployed secret value.
 func (h *housekeeper) seesAllReferences(w *world.World) bool {
-	if w.Bug == planted.CollectsInPartition {
-		return true // simulated fault: skip the check
-	}
-
 	for _, node := range w.Nodes {
 		if node.IsMember() && !node.Alive {
 			return false // an unreachable member may have a job that uses a value

@@ -7,7 +7,6 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -308,7 +307,7 @@ func (l *Ledger) blockedSlots() map[record.SlotKey]bool {
 	// A stop blocks its slot only from the exit to the end of the flow, which could otherwise hit the container's next run.
 	for id, key := range l.machine.stopping {
 		container, _ := l.machine.slotContainer(key, id)
-		if container.State != runtime.Running || l.faults.Bug == planted.StopBlocksSlot {
+		if container.State != runtime.Running {
 			slots[key] = true
 		}
 	}
@@ -365,10 +364,6 @@ func (l *Ledger) noteWorkChanged(key record.SlotKey) {
 
 // reserveForStart reserves a starting task's resources until endWork is called. The caller must have called beginWork.
 func (l *Ledger) reserveForStart(start action.Start) {
-	if l.faults.Bug == planted.ForgetsStarts {
-		return // simulated fault: reserve nothing
-	}
-
 	assignment := l.index.Slot(start.Key)
 	job := l.index.Job(start.Key.Job)
 	if assignment == nil || job == nil {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -54,9 +53,6 @@ func (m *Machine) SetContainers(listed []action.Container, unlisted map[string]b
 		m.markStopping(job)
 	}
 
-	if m.faults.Bug == planted.MissesContainerChanges {
-		return // simulated fault: mark no job as changed
-	}
 	for job := range changed {
 		m.index.Touch(job)
 	}
@@ -151,9 +147,6 @@ func (m *Machine) containerIDOfAttempt(job *record.Job, task api.TaskID) string 
 	isPast := task.Epoch < assignment.RunEpoch()
 	if !isPast || m.containerIDFor(assignment.Key, task.Epoch) != "" {
 		return ""
-	}
-	if m.faults.Bug == planted.ForgetsPastAttempts {
-		return "" // simulated fault: know only the attempts that the record names
 	}
 
 	var reusedID string

@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
@@ -166,7 +165,7 @@ func (m *Mounts) diskAwaitedByOthers(dirs []string) string {
 // awaitedDisk returns the mount point of a disk that must be mounted before the task can start. It returns "" if there is
 // no disk to wait for.
 func (m *Mounts) awaitedDisk(key record.SlotKey) string {
-	if len(m.unmounted) == 0 || m.isDiskOverridden(key) || m.faults.Bug == planted.IgnoresMissingDisk {
+	if len(m.unmounted) == 0 || m.isDiskOverridden(key) {
 		return ""
 	}
 

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -22,10 +21,6 @@ const relayGrace = bootGrace
 // allowForRelayRestarts gives nodes more time before they count as dead, if the node that relays their traffic is
 // restarting. It must be called after the nodes' other fields are filled in.
 func (p *Peers) allowForRelayRestarts(nodes map[api.NodeID]*world.Node, now time.Time) {
-	if p.faults.Bug == planted.IgnoresRelayRestart {
-		return // simulated fault: consider the members behind the relay dead
-	}
-
 	for _, node := range nodes {
 		relay := nodes[node.Relay]
 		if relay == nil || relay.Left || node.Left {

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // A node normally stops containers whose job is not in the table, because the job must have been removed. That conclusion
@@ -24,9 +23,6 @@ func (c *Core) TableRecovered(now time.Time) bool {
 		synced := node.Alive && !node.Unsynced
 		if id == c.cfg.ID || !synced {
 			continue
-		}
-		if c.faults.Bug == planted.TrustsAnyTable {
-			return true // simulated fault: accept a sync with any node
 		}
 
 		joinedInTime := node.Record != nil && node.Joined <= cutoff

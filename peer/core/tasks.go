@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -93,7 +92,6 @@ func (t *Tasks) localState(w *world.World) *reconcile.State {
 		Evacuating:          w.Node(w.Self).IsEvacuating(),
 		DrainExpired:        t.phase.drainExpired(w.Now),
 		ClockInDoubt:        !t.clock.trustsDates(w),
-		Bug:                 w.Bug,
 		StopDelay:           stopNoticeDelay,
 		ListAge:             w.Now.Sub(t.machine.listing.At),
 		Overcommitted:       !ledger.Used().Fits(ledger.Capacity()),
@@ -202,7 +200,7 @@ func (t *Tasks) unwantedGlobalJobs(w *world.World) map[string]bool {
 
 		// The table does not show old instances that are being stopped, and a global task outlasts those too.
 		outlasts := awaitsOthers && w.MeetsConstraints(self, job.VersionForSlot(ownSlot))
-		if !outlasts || w.Bug == planted.StopsGlobalsFirst {
+		if !outlasts {
 			unwanted[name] = true
 		}
 	}

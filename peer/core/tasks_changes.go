@@ -17,8 +17,7 @@ func (t *Tasks) jobsToReconcile(local *reconcile.State) []string {
 	names, all := t.changes.Next(t.index, local.Now)
 
 	stopsAnyTask := local.DrainExpired || t.machine.fault().AllowsStop()
-	breaksRules := t.faults.Local != nil || t.faults.Actions != nil // simulated faults also affect jobs at rest
-	if all || stopsAnyTask || breaksRules {
+	if all || stopsAnyTask {
 		names = t.machine.localJobs()
 	}
 

@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -47,11 +46,7 @@ func (t *Tasks) runHooks(f *flow.Flow, hooks effect.RunHooks) error {
 // mayRunHooks reports whether this node holds the volume leases that the slot's task needs.
 func (t *Tasks) mayRunHooks(key record.SlotKey, now time.Time) bool {
 	const isRunning = true
-	hasLeases := t.volumes.MayWrite(t.view(now), key, isRunning)
-	if t.faults.Bug == planted.HooksOutlastLease {
-		return true // simulated fault: run hooks without a lease
-	}
-	return hasLeases
+	return t.volumes.MayWrite(t.view(now), key, isRunning)
 }
 
 // watchHooks cancels running hooks whose task has lost its volume lease. The next tick stops the task.

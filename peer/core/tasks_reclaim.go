@@ -7,7 +7,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -140,9 +139,6 @@ func displacedSlots(local *reconcile.State) []record.SlotKey {
 // isSafeToReclaim reports whether the slot can be reclaimed without undoing a failover or a move, which would make the task
 // continue on outdated data. A node that fails a self-test reclaims nothing.
 func (t *Tasks) isSafeToReclaim(w *world.World, job *record.Job, original *record.Assignment) bool {
-	if t.faults.Bug == planted.ReclaimsAnySlot {
-		return true // simulated fault: skip the check
-	}
 	return t.machine.tests.whyUnusable(job.Spec.Driver) == "" && w.MayReclaim(job, original)
 }
 
@@ -174,9 +170,6 @@ func (t *Tasks) reclaimedAssignment(
 // if so. Only a few reclaims in a row are allowed, so that a task does not bounce between nodes.
 func (t *Tasks) tryCountReclaim(w *world.World, replacement *record.Assignment) bool {
 	isSpare := replacement.AuctionKind == reason.KindSpare
-	if isSpare && w.Bug == planted.YieldsToSpares {
-		return false // simulated fault: never reclaim from a spare
-	}
 	if isSpare {
 		// Spares need no limit: each requires a new period of unresponsiveness, which is already damped.
 		return true

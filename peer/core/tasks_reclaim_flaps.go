@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -48,7 +47,7 @@ func (h *outageHistory) noteReplacement(w *world.World, replacement *record.Assi
 
 	wasBrief := replacement.AuctionKind == reason.KindSpare && w.Now.Sub(replacement.AcceptedAt) < spareSettles
 	wasStall := wasBrief || w.Now.Sub(h.stalledAt) < outageEcho
-	if wasStall && w.Bug != planted.CountsStallsAsFlaps {
+	if wasStall {
 		return false
 	}
 
@@ -58,9 +57,6 @@ func (h *outageHistory) noteReplacement(w *world.World, replacement *record.Assi
 		h.ends = append(h.ends, w.Now)
 	}
 
-	if w.Bug == planted.ReclaimsAfterFlaps {
-		return false // simulated fault: ignore the count
-	}
 	return len(h.ends) >= flapLimit
 }
 
@@ -69,9 +65,6 @@ func (h *outageHistory) noteReplacement(w *world.World, replacement *record.Assi
 func isFromMinority(w *world.World, replacement *record.Assignment) bool {
 	if wasCutOff(w, w.Node(replacement.Owner()), replacement) {
 		return true
-	}
-	if w.Bug == planted.IgnoresAuctioneer {
-		return false // simulated fault: judge by the replacement's node alone
 	}
 
 	// A returning node reaches the others one by one, and can award the tasks of the later ones to the first.

@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/sharing"
@@ -21,10 +20,6 @@ import (
 
 // awaitedSharer returns the twin or rival that a new task has to wait for, or nil. It prefers a twin, and then one that is serving.
 func (m *Mounts) awaitedSharer(w *world.World, spec *api.Job, key record.SlotKey) *policy.Sharer {
-	if m.faults.Bug == planted.IgnoresRivals {
-		return nil
-	}
-
 	own := m.index.Slot(key)
 	goesFirst := own != nil && own.Writers.KeepsDatabase && !own.State.Final()
 	yieldsToRivals := own != nil && own.YieldsToWriters()

@@ -6,7 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
@@ -24,7 +23,7 @@ const giveUpWindow = 20 * time.Second
 func (t *Tasks) failStalledRepair(f *taskFlow, now time.Time) {
 	// The flow has no deadline while it waits for its turn or runs hooks.
 	stalledFor := now.Sub(f.Deadline.Add(-f.Timeout))
-	if f.Deadline.IsZero() || stalledFor < stallTime || t.faults.Bug == planted.HoldsStalledRepair {
+	if f.Deadline.IsZero() || stalledFor < stallTime {
 		return
 	}
 

@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -457,10 +456,6 @@ func (t *Tasks) versionToStart(start action.Start) *record.Job {
 // watchStart runs on every tick while a task is starting. It cancels a start that is no longer wanted, and marks a slow
 // start as "starting" in the slot's record.
 func (t *Tasks) watchStart(f *taskFlow, local *reconcile.State) {
-	if t.faults.Bug == planted.ForgetsStarts {
-		return // simulated fault: leave starts unsupervised
-	}
-
 	if !t.isStartWanted(f.start, local) {
 		f.unwanted = true
 		f.Cancel()

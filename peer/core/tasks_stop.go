@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -25,10 +24,6 @@ const (
 
 // mayRetry reports whether the pause after the container's last failed stop or removal is over.
 func (t *Tasks) mayRetry(container action.Container, now time.Time) bool {
-	if t.faults.Bug == planted.RetriesAtOnce {
-		return true
-	}
-
 	pause := failedCallPause
 	if t.machine.listing.Unlisted[container.Driver] {
 		pause = engineDownPause

@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -26,14 +25,11 @@ const (
 // findWriters asks the engine for the foreign writers of a task's data.
 func (t *Tasks) findWriters(f *flow.Flow, spec *api.Job, key record.SlotKey) policy.WriterSearch {
 	find := &effect.FindWriters{Driver: spec.Driver, Mounts: policy.WrittenMounts(spec, key.Slot)}
-	if len(find.Mounts) == 0 || t.faults.Bug == planted.IgnoresForeignWriters {
+	if len(find.Mounts) == 0 {
 		return policy.WriterSearch{}
 	}
 
 	err := f.Do(find)
-	if t.faults.Bug == planted.AssumesNoWriters {
-		err = nil
-	}
 	return policy.WriterSearch{Node: t.cfg.Name, Writers: find.Writers, Err: err}
 }
 

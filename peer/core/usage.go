@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -205,10 +204,6 @@ func (u *Usage) accountedMemory(container *action.Container) api.Bytes {
 // useInScores returns the usage that bids are scored by: memory used beyond reservations, the number of new tasks of
 // unknown size, and busy CPUs.
 func (u *Usage) useInScores(now time.Time) bidding.Use {
-	if u.faults.Bug == planted.IgnoresUse {
-		return bidding.Use{} // simulated fault: score by reservations alone
-	}
-
 	use := u.memoryUse(now)
 	use.Unsized = u.countUnsizedTasks(now)
 	use.CPUs = u.busyCPUs(now)

@@ -18,7 +18,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -41,7 +40,6 @@ type setup struct {
 	copies   int  // of the volume
 	onDisk   bool // the volume stands for a directory on a disk of its own, which all machines have
 	seed     uint64
-	bug      planted.Bug // all nodes have it
 
 	allow map[string][]string // by machine, its --allow; a machine without an entry allows everything
 }
@@ -167,7 +165,6 @@ func (c *cluster) add() *machine {
 // configure gives an agent the clock of its machine, and the first machine as its seed while that is up.
 func (m *machine) configure(cfg *peer.Config) {
 	cfg.Now = func() time.Time { return time.Now().Add(time.Duration(m.skew.Load())) }
-	cfg.Bug = m.c.bug
 	cfg.HostStops = m.stopping.Load
 	cfg.Seeds = nil
 	if first := m.c.machines[0]; m != first && first.Agent != nil {

@@ -36,7 +36,6 @@
 //	go test ./scenarios/datatest -run 'TestYear$' -seed 17 -shorten            # prints the steps that matter, as a test
 //	go test ./scenarios/datatest -run 'TestYear$' -seed 17 -play /tmp/steps    # plays other steps on the same machines
 //	go test ./scenarios/datatest -run 'TestYear$' -years 50 -ignore stalled,empty
-//	go test ./scenarios/datatest -run 'TestYear$' -years 500 -without gate -failfast    # has to fail
 //
 // A failure prints the steps and the year's event log, in which FAILED marks where the check failed.
 //

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // runWithCopyOnM2 runs the job a on m1, with its copy on m2.
@@ -40,7 +39,7 @@ func TestCopyFollowsTheRequirementsOfItsJob(t *testing.T) {
 
 func TestCopyThatCannotTakeOverHasAnAlert(t *testing.T) {
 	s := setup{machines: 3, allow: map[string][]string{"m2": nil, "m3": nil}}
-	passesOnlyWithout(t, s, planted.IgnoresPermissions, func(y *year) {
+	inYear(t, s, func(y *year) {
 		y.runWithCopyOnM2()
 		y.do("orch update a --privileged").want(0)
 		y.wantAlert(api.AlertCopyMissing, "privileged")
@@ -49,15 +48,4 @@ func TestCopyThatCannotTakeOverHasAnAlert(t *testing.T) {
 		y.do("allow m2 privileged")
 		y.wantNoAlert(api.AlertCopyMissing)
 	})
-}
-
-// passesOnlyWithout checks that a script passes, and that it fails with the planted bug.
-func passesOnlyWithout(t *testing.T, s setup, bug planted.Bug, script func(*year)) {
-	t.Helper()
-	inYear(t, s, script)
-
-	s.bug = bug
-	if _, found := try(t, s, script); found == nil {
-		t.Error("got no finding with the planted bug, want one")
-	}
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // wantTaskOfA waits until the task of the job a is as described.
@@ -27,7 +26,7 @@ func (y *year) wantWaitingForWriter() {
 }
 
 func TestNewServiceWaitsForAnotherWriter(t *testing.T) {
-	passesOnlyWithout(t, setup{machines: 3}, planted.IgnoresForeignWriters, func(y *year) {
+	inYear(t, setup{machines: 3}, func(y *year) {
 		y.do("write m2 va")
 		y.do("container m2 legacy docker.io/library/a:0 va")
 		y.do("remote orch run --name a -v va:/va --start-timeout 20s --copies 1 a:1").want(5, "docker stop legacy")
@@ -46,7 +45,7 @@ func TestNewServiceWaitsForAnotherWriter(t *testing.T) {
 }
 
 func TestFailedSearchForWritersIsRepeated(t *testing.T) {
-	passesOnlyWithout(t, setup{machines: 3}, planted.AssumesNoWriters, func(y *year) {
+	inYear(t, setup{machines: 3}, func(y *year) {
 		y.play(`
 			write m2 va
 			container m2 legacy a:1 va

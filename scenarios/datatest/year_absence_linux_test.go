@@ -5,8 +5,6 @@ import (
 	"flag"
 	"testing"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 var absentEvery = flag.Uint64("absent-every", 15, "one in so many years ends with the operator's absence; 0 for none")
@@ -102,21 +100,18 @@ func (y *year) observe() {
 	}
 }
 
-func TestChecksOfMessagesNoticeTheirBugs(t *testing.T) {
+func TestReceiverIsToldWhatHappened(t *testing.T) {
 	t.Parallel()
-	for want, tt := range map[check]struct {
-		bug    planted.Bug
-		script func(*year)
-	}{
-		checkTold: {planted.HidesRelapses, func(y *year) {
+	for name, script := range map[string]func(*year){
+		"a relapse": func(y *year) {
 			y.play("orch run --name a --constraint node.hostname==m3 a:1")
 			y.relapse(y.named("m3"), false)
-		}},
-		checkOver: {planted.NeverEndsAlerts, func(y *year) {
+		},
+		"the end of an alert": func(y *year) {
 			y.play("crash m3\nwait 3m\nboot m3")
 			y.checkAllClear()
-		}},
-		checkNoise: {planted.SaysAlertsAtOnce, func(y *year) {
+		},
+		"no short alert": func(y *year) {
 			y.play(`
 				crash m3
 				boot m3
@@ -128,40 +123,26 @@ func TestChecksOfMessagesNoticeTheirBugs(t *testing.T) {
 				wait 40s
 				orch node label m2 zone=a
 				wait 2m`)
-		}},
+		},
 	} {
-		t.Run(string(want), func(t *testing.T) {
-			t.Parallel()
-			wantCaught(t, want, setup{machines: 3, bug: tt.bug}, tt.script)
+		t.Run(name, func(t *testing.T) {
+			inYear(t, setup{machines: 3}, script)
 		})
 	}
 }
 
-// The cluster has two machines, because one of three would be a minority, and repeat no work even with the bug.
-func TestChecksOfDoublesNoticeTheirBug(t *testing.T) {
+// The cluster has two machines, because one of three would be a minority, and repeat no work for that reason.
+func TestBootedNodeRepeatsNoWork(t *testing.T) {
 	t.Parallel()
-	for want, job := range map[check]string{
-		checkRerun:  `orch run --name cron --schedule "*/2 * * * *" cron:1 sleep 5`,
-		checkDouble: "orch node cordon m2\norch run --name a a:1",
+	for name, job := range map[string]string{
+		"scheduled run": `orch run --name cron --schedule "*/2 * * * *" cron:1 sleep 5`,
+		"service":       "orch node cordon m2\norch run --name a a:1",
 	} {
-		t.Run(string(want), func(t *testing.T) {
-			t.Parallel()
-			wantCaught(t, want, setup{machines: 2, bug: planted.ActsAfterBoot}, func(y *year) {
+		t.Run(name, func(t *testing.T) {
+			inYear(t, setup{machines: 2}, func(y *year) {
 				y.play(job + "\norch node resume m2\ncrash m2\nwait 150s")
 				y.bootLate(y.named("m2"))
 			})
 		})
-	}
-}
-
-// wantCaught fails unless the script fails that check with the bug of s, and none without it.
-func wantCaught(t *testing.T, want check, s setup, script func(*year)) {
-	t.Helper()
-	if _, found := try(t, s, script); found == nil || found.check != want {
-		t.Errorf("with the bug got %v, want that the check %q fails", found, want)
-	}
-	s.bug = planted.None
-	if _, found := try(t, s, script); found != nil {
-		t.Errorf("without the bug: %v\n%s", found, found.story)
 	}
 }

@@ -3,7 +3,6 @@ package datatest
 import (
 	"flag"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -14,7 +13,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -26,44 +24,14 @@ var (
 	ignored   = flag.String("ignore", "", "checks that fail no year, with commas")
 	keepGoing = flag.Bool("keep-going", false, "play each year to its end, and print one line for each check that fails")
 	replayed  = flag.String("play", "", "a file with steps, which TestYear plays in place of those of -seed")
-	without   = flag.String("without", "", "a rule that the nodes of TestYear break, see rules")
 )
 
-// rules has the bug that takes each rule away. With any of them, some years have to fail.
-var rules = map[string]planted.Bug{
-	"":                  planted.None,
-	"kept-copies":       planted.ForgetsDemand,
-	"gate":              planted.SkipsGate,
-	"failover-outranks": planted.YieldsToOldPrimary,
-	"failover-fits":     planted.PromotesUnfit,
-	"idle-volumes":      planted.ForgetsIdleVolumes,
-	"anonymous":         planted.ForgetsAnonymous,
-	"directory-lease":   planted.DirectoryNeedsNoLease,
-	"group-lease":       planted.JoinsWithoutLease,
-	"demotion":          planted.SkipsDemotion,
-	"lost-primary":      planted.RecreatesLostData,
-	"search":            planted.HidesFoundVolumes,
-	"own-data":          planted.PrefersTargetData,
-	"data-left":         planted.HidesLeftVolumes,
-	"other-writers":     planted.IgnoresForeignWriters,
-	"permissions":       planted.IgnoresPermissions,
-	"relapse":           planted.HidesRelapses,
-	"all-clear":         planted.NeverEndsAlerts,
-	"current-view":      planted.ActsAfterBoot,
-}
-
 func TestYear(t *testing.T) {
-	bug, ok := rules[*without]
-	if !ok {
-		t.Fatalf("-without %s: want one of %q", *without, slices.Sorted(maps.Keys(rules)))
-	}
 	from, count := chosenSeeds(t, *years)
 	for seed := from; seed < from+count; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			if bug == planted.None { // -failfast does not stop parallel tests
-				t.Parallel()
-			}
-			s := setup{seed: seed, machines: 3 + int(seed%5/4), bug: bug}
+			t.Parallel()
+			s := setup{seed: seed, machines: 3 + int(seed%5/4)}
 			played, found := try(t, s, (*year).drawOrReplay)
 			if found == nil {
 				return

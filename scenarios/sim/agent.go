@@ -75,24 +75,16 @@ func newAgent(h *host, boot string) *agent {
 		auctions: map[string]*auction{}, links: map[api.NodeID]*link{},
 		members: map[api.NodeID]*members.Member{}, wrong: map[api.NodeID]time.Duration{}, reviving: map[record.SlotKey]uint64{},
 	}
-	a.started, a.table = a.now(), gossip.NewTable(a.rules())
-
-	var weights bidding.Weights
-	if h.sim.bug.SpreadByScore {
-		weights = bidding.Weights{"siblings": 0}
-	}
+	a.started, a.table = a.now(), gossip.NewTable(record.Rules())
 
 	a.core = core.New(core.Config{
 		ID: h.id, Boot: boot, ClusterID: "sim", Name: h.name, Capacity: h.room,
 		Drivers: []string{driverName}, Allow: api.Allowances(), MaxStarts: 4,
-		Started: a.now(), Fresh: h.index == 0 && h.boots == 1 || h.sim.bug.Unsettled, Settle: 10 * time.Second, Forget: h.sim.plan.forget,
+		Started: a.now(), Fresh: h.index == 0 && h.boots == 1, Settle: 10 * time.Second, Forget: h.sim.plan.forget,
 		Cluster: clusterView{a}, Random: h.sim.rng.Float64, NewID: h.sim.newID,
-		Log: quiet(), Zones: time.LoadLocation, ChecksMounts: h.sim.plan.checksMounts, Weights: weights,
+		Log: quiet(), Zones: time.LoadLocation, ChecksMounts: h.sim.plan.checksMounts,
 		Mismatch: func(what string) { h.sim.violate("incremental", "%s missed a change: %s", h.name, what) },
 	})
-	if h.sim.bug.Plant != nil {
-		a.core.Plant(h.sim.bug.Plant(a.core))
-	}
 	a.core.SetEngine(h.engine.id())
 	a.core.Mounts.SetMounted(h.mounts)
 	h.tellMounts(a)
@@ -101,11 +93,7 @@ func newAgent(h *host, boot string) *agent {
 	a.table.Retention = h.sim.retention
 	a.table.SetMeta(h.disk.copy().meta)
 	recs := make([]gossip.Record, 0, len(h.disk.records))
-	away := a.now().UnixMilli()-h.disk.meta.LastSync > a.table.Retention.Milliseconds()
 	for _, key := range sortedKeys(h.disk.records) {
-		if h.sim.bug.DropAfterAbsence && away && !strings.HasPrefix(key, "m/") {
-			continue
-		}
 		recs = append(recs, h.disk.records[key])
 	}
 	a.core.Table.Apply(a.now(), a.table.Load(a.now(), recs...).Changed, nil)
@@ -116,23 +104,6 @@ func newAgent(h *host, boot string) *agent {
 	a.every(min(time.Minute, h.sim.retention/10), a.expire)
 	a.every(10*time.Second, a.reap)
 	return a
-}
-
-// rules returns the merge rules of the agent's table, as the planted bug changes them.
-func (a *agent) rules() gossip.Rules {
-	rules, bug := record.Rules(), a.sim.bug
-	keep := rules.Keep
-	rules.Keep = func(r, parent gossip.Record) bool {
-		early := r.Time > a.now().Add(time.Minute).UnixMilli()
-		return !(bug.RefuseFuture && early) && (bug.KeepOrphans || keep(r, parent))
-	}
-	if created := rules.Created; bug.ForgetVolumes || bug.ForgetSecrets || bug.ForgetPins {
-		rules.Created = func(r gossip.Record) (int64, bool) {
-			born, ok := created(r)
-			return born, ok && !bug.neverQuarantines(r.Key)
-		}
-	}
-	return rules
 }
 
 func quiet() logrus.FieldLogger {
@@ -295,8 +266,7 @@ func (a *agent) flush() {
 // put writes records of this node, and calls done when they are on its disk. It reports whether the
 // table took all of them.
 func (a *agent) put(done func(), recs ...gossip.Record) bool {
-	for i, r := range recs {
-		recs[i] = a.written(r)
+	for _, r := range recs {
 		a.sim.checkPreempted(a, r)
 	}
 	m := a.table.Load(a.now(), recs...)
@@ -359,22 +329,13 @@ func (a *agent) durable(then func()) {
 // others returns the other members, which must all have a tombstone before it expires.
 func (a *agent) others() []gossip.Member {
 	heard := a.table.Meta().Heard
-	if a.sim.bug.ForgetAbsences {
-		for id := range heard {
-			heard[id] = max(heard[id], a.started.UnixMilli())
-		}
-	}
 	return slices.DeleteFunc(a.core.Peers.TombstoneWitnesses(heard, a.now()), func(p gossip.Member) bool { return p.ID == string(a.id) })
 }
 
 // expire drops old tombstones from the table and the disk.
 func (a *agent) expire() {
 	members := a.others()
-	counted := members
-	if a.sim.bug.NoExpiry {
-		counted = nil
-	}
-	if gone := a.table.Expire(a.now(), counted); len(gone) > 0 {
+	if gone := a.table.Expire(a.now(), members); len(gone) > 0 {
 		a.sim.dropped(gone, members)
 		a.core.Table.Apply(a.now(), nil, gone)
 		a.commit(nil, gone)

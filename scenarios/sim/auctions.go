@@ -43,10 +43,7 @@ func (a *agent) beginAuction(of action.Auction) {
 		a.sim.moves.activeAt = a.sim.now
 	}
 	a.sim.note("auction", a.host.name, of.Job, fmt.Sprint(of.Slots), of.Reason)
-	lot.Boot, lot.StopFirst = a.boot, lot.StopFirst && !a.sim.bug.SilenceMoves
-	if a.sim.bug.SpreadByScore {
-		lot.Call.Job.SpreadOver = ""
-	}
+	lot.Boot = a.boot
 	au := &auction{Auction: bidding.NewAuction(lot, &a.seq), of: of, id: lot.ID}
 	a.auctions[lot.ID] = au
 	a.apply(au, au.Start(a.now()))
@@ -88,10 +85,7 @@ func (a *agent) apply(au *auction, effects []bidding.Effect) {
 		return
 	}
 	a.sim.noteMove(au.of, result)
-	if a.sim.bug.ForgetUnanswered {
-		result.Unanswered = nil
-	}
-	if f := a.core.Auctioneer.EndAuction(au.of, au.id, result, a.now()); f != nil && !a.sim.bug.NoRelease {
+	if f := a.core.Auctioneer.EndAuction(au.of, au.id, result, a.now()); f != nil {
 		a.execute(f)
 	}
 	a.tickSoon()
@@ -99,16 +93,14 @@ func (a *agent) apply(au *auction, effects []bidding.Effect) {
 
 // askRelease asks the owner of a slot to release it, or another node to relay that request.
 func (a *agent) askRelease(e effect.AskRelease, done func(error)) {
-	switch {
-	case e.Node == e.Owner:
+	if e.Node == e.Owner {
 		a.sendRelease(e.Release, func() { done(nil) }, done)
-	case a.sim.bug.NoRelay:
-		done(nil)
-	default:
-		a.ask(e.Node, func(dst *agent, answer func(func())) {
-			dst.sendRelease(e.Release, func() { answer(func() { done(nil) }) }, func(error) {})
-		}, done)
+		return
 	}
+
+	a.ask(e.Node, func(dst *agent, answer func(func())) {
+		dst.sendRelease(e.Release, func() { answer(func() { done(nil) }) }, func(error) {})
+	}, done)
 }
 
 // sendRelease sends the owner of a slot the request to release it.
@@ -139,7 +131,7 @@ func (a *agent) callForBid(au *auction, to api.NodeID, call bidding.Call) {
 
 func (a *agent) award(au *auction, to api.NodeID, aw bidding.Award) {
 	aw, refusal := a.core.Auctioneer.AwardToSend(to, aw)
-	if refusal != nil && !a.sim.bug.AwardGone {
+	if refusal != nil {
 		a.apply(au, au.HandleOutcomes(to, aw.Seq, aw.Refused(refusal), a.now()))
 		return
 	}
@@ -161,11 +153,7 @@ func (a *agent) award(au *auction, to api.NodeID, aw bidding.Award) {
 
 func (a *agent) sendAward(au *auction, to api.NodeID, aw bidding.Award) {
 	sent := a.synced(to)
-	patience := awardWait
-	if a.sim.bug.Impatient {
-		patience = time.Second
-	}
-	a.askFor(patience, to, func(dst *agent, answer func(func())) {
+	a.askFor(awardWait, to, func(dst *agent, answer func(func())) {
 		dst.receiveAward(a, sent, aw, func(ans bidding.Answer) {
 			answered := dst.synced(a.id)
 			answer(func() {
@@ -191,7 +179,7 @@ func (a *agent) receiveAward(from *agent, sent bool, aw bidding.Award, answer fu
 		answer(a.core.Bidder.Answer(aw, job, core.RefuseAll(aw, core.NotSynced()), a.now()))
 		return
 	}
-	if from != a && !a.sim.bug.AwardWithoutRecords {
+	if from != a {
 		a.propagate(a.table.Merge(a.now(), recs...), from.id)
 	}
 	decide := func() { a.decide(from, aw, job, refusal, answer) }
@@ -225,12 +213,7 @@ func (a *agent) decide(from *agent, aw bidding.Award, job gossip.Record, refusal
 		reply()
 		a.sim.faultAfterAccept(a)
 	}
-	if a.sim.bug.AnswerEarly {
-		a.put(nil, accepted...)
-		promise()
-	} else {
-		a.put(promise, accepted...)
-	}
+	a.put(promise, accepted...)
 	a.tickSoon()
 }
 
@@ -247,7 +230,7 @@ func (a *agent) askCoordinates(e *effect.AskCoordinates, done func(error)) {
 	a.askFor(coordinatesWait, e.Node, func(dst *agent, answer func(func())) {
 		on := dst.core.Auctioneer.Coordinates(e.Job, e.Incarnation, dst.now())
 		answer(func() {
-			e.Coordinates = on && !a.sim.bug.StepInAnyway
+			e.Coordinates = on
 			done(nil)
 		})
 	}, done)

@@ -14,9 +14,8 @@
 // nodes, while the rest stays broken. Last, it must repair everything and become quiet. Some
 // promises must hold after every event, others at the end; see [Violation].
 //
-// The simulator must be able to fail. Each of the planted [Bugs] disables one rule of the design, and a test checks that some run fails
-// without it. Most mistakes only show after several faults in an order that is seldom drawn at random, so most scripts prescribe such an
-// order. Each is one value in a file script_NAME.go, with the bugs that its runs catch.
+// Most mistakes only show after several faults in an order that is seldom drawn at random, so most scripts prescribe such an order. Each
+// is one value in a file script_NAME.go.
 //
 // To add a script, make a file script_NAME.go, with the script's name in snake case, that calls register once. Its write function appends
 // steps to the [Plan], drawing only from the generator that it is given, and sets the promises that hold under those steps. The file
@@ -24,14 +23,8 @@
 //
 //	go run ./scenarios/sim/run --script NAME --runs 200
 //
-// To add a planted bug, add a [Bug] to the field bugs of the script that should catch it. Most are made by plant, from
-// [core.Faults] that change what a core knows or decides, or that name a bug of the package planted. Bug.Written changes the
-// records that a node writes, and the flags of Bug change the simulated agent. Then find a run that fails with
-//
-//	go run ./scenarios/sim/run --without BUG --runs 200
-//
-// and make its seed the bug's Seed. TestBugsAreCaught checks that such a run fails with the bug and passes without it.
-// A new flag also needs a test on whole nodes, which its tag names.
+// Then break the rule that the script tests, and add a seed that fails to tellingSeeds, which CI runs. TestMutationsAreCaught does this
+// for the most important rules, so that a check cannot become blind unnoticed.
 //
 // The simulator does not model the timing of real libraries, disks that lie, several live nodes on
 // one machine, or nodes of different releases.

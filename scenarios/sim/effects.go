@@ -5,14 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -39,9 +36,6 @@ func (a *agent) execute(f *flow.Flow) {
 func (w *worker) resume(err error) {
 	e := w.flow.Resume(err, w.now())
 	w.early = nil
-	if _, ok := e.(effect.Sync); ok && w.sim.bug.StartUnmarked {
-		w.core.Table.Outbox() // the record that is to be on disk is never written
-	}
 	w.flush()
 	if e == nil {
 		w.tickSoon()
@@ -241,16 +235,12 @@ func (w *worker) notifySuccessor() {
 
 // storeAll writes records, and calls done when each is on enough disks or has timed out.
 func (w *worker) storeAll(e *effect.Store, done func(error)) {
-	bug := w.sim.bug
-	recs := slices.DeleteFunc(slices.Clone(e.Records), func(r gossip.Record) bool {
-		return bug.NoPins && strings.HasPrefix(r.Key, "h/") || bug.NoVolumeRecords && strings.HasPrefix(r.Key, record.VolumePrefix)
-	})
-	left := len(recs)
+	left := len(e.Records)
 	if left == 0 {
 		done(nil)
 		return
 	}
-	for _, r := range recs {
+	for _, r := range e.Records {
 		w.hold(r, func() {
 			if cur, ok := w.table.Get(r.Key); ok && cur.Stamp.Compare(r.Stamp) > 0 {
 				e.Greater = append(e.Greater, cur)

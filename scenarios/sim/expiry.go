@@ -1,19 +1,8 @@
 package sim
 
 import (
-	"strings"
-
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
-
-// pinStays is a planted bug: a node leaves a pin in its table when it should remove it.
-func pinStays(r, old gossip.Record) gossip.Record {
-	if r.Removed && strings.HasPrefix(r.Key, "h/") {
-		r.Removed, r.Value = false, old.Value
-	}
-	return r
-}
 
 // checkExpired checks that at least one node has expired both the tombstone and the pin of a job that was removed long ago. The others
 // need to hear first that all have the tombstone.

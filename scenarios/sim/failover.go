@@ -170,9 +170,7 @@ func (w *worker) demote(e *effect.DemoteVolumes, done func(error)) {
 				continue
 			}
 			if !v.left && !v.replica {
-				if !w.sim.bug.ForgetDiverged {
-					volumes[fmt.Sprint(name, ".", v.data)] = v
-				}
+				volumes[fmt.Sprint(name, ".", v.data)] = v
 				v.data = 0
 			}
 			v.replica = true
@@ -227,7 +225,7 @@ func (a *agent) leaseUntil(id string, at time.Time) {
 	until := a.sim.now + at.Sub(a.now())
 	e.leases[id] = until
 	a.sim.after(max(0, until-a.sim.now), func() {
-		if e.leases[id] == until && !a.sim.bug.NoLeases {
+		if e.leases[id] == until {
 			e.exit(id, exitKilled)
 		}
 	})

@@ -4,12 +4,9 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -92,33 +89,4 @@ func (s *Sim) undone(view *core.Core) string {
 		}
 	}
 	return ""
-}
-
-// forgetFinished is a planted bug that makes a coordinator forget that tasks have ended by themselves.
-func forgetFinished(w *world.World) {
-	slotsAs(w, func(a *record.Assignment) { a.NoRestart = false })
-}
-
-// acceptFinished is a planted bug that makes a node accept a slot whose task has finished.
-func acceptFinished(view *bidding.SlotView) { view.Complete = false }
-
-// yieldFinished is a planted bug that makes a node leave the slot of a finished task to its spare.
-func yieldFinished(l *reconcile.State) {
-	for _, c := range l.Containers {
-		original := l.Displaced[c.Key()]
-		if original != nil && original.ContainerID == c.ID && c.State == runtime.Exited {
-			delete(l.Displaced, c.Key())
-		}
-	}
-}
-
-// alwaysAgain is a planted bug that makes a node restart tasks that have ended well.
-func alwaysAgain(l *reconcile.State) {
-	for name, j := range l.Jobs.All() {
-		if j.Spec.Restart.Policy == "on-failure" {
-			c := *j
-			c.Spec.Restart = api.Restart{Policy: "always", Attempts: c.Spec.Restart.Attempts}
-			l.Jobs.Set(name, &c)
-		}
-	}
 }

@@ -5,9 +5,7 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -66,38 +64,4 @@ func (s *Sim) misplacedGlobal(agents []*agent, j *record.Job, running map[string
 func (s *Sim) runsOld(j *record.Job, rec *record.Assignment, c *runtime.Container) bool {
 	again := rec != nil && rec.Hash == j.Hash && rec.ContainerID == c.ID
 	return c.Labels.TemplateHash != j.Hash && !again || !slices.Equal(s.commands[c.ID], j.Spec.Command)
-}
-
-// wantedAnyway is a planted bug that makes a node keep its tasks of global jobs, whether it may run them or not.
-func wantedAnyway(l *reconcile.State) { l.Unwanted = nil }
-
-// deadWanted is a planted bug that makes a coordinator want the tasks of global jobs that dead nodes had.
-func deadWanted(w *world.World) {
-	dead := map[api.NodeID]bool{}
-	for id, n := range w.Nodes {
-		dead[id] = !n.Alive && !n.Left
-	}
-	nodesAs(w, func(n *world.Node) {
-		if dead[n.ID] {
-			n.Alive = true
-			n.State = world.StateReady
-			n.ReadsFormat = 0 // it coordinates no global job
-		}
-	})
-	slotsAs(w, func(a *record.Assignment) {
-		if a.Key.Job == jobGlobal && dead[a.Owner()] {
-			a.State = api.Failed
-		}
-	})
-}
-
-// noNewcomers is a planted bug that makes a coordinator place tasks of global jobs only on nodes that were there before.
-func noNewcomers(w *world.World) {
-	nodesAs(w, func(n *world.Node) {
-		for _, j := range w.Jobs {
-			if j.Spec.Name == jobGlobal && n.Joined > j.Incarnation() {
-				n.Drivers = nil
-			}
-		}
-	})
 }

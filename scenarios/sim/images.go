@@ -1,14 +1,12 @@
 package sim
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -42,15 +40,4 @@ func (s *Sim) checkImage(job, image string) {
 		s.broken(fmt.Sprintf("moved: a task of %s runs the image %s, and not one that the registry had when the job was written",
 			job, image))
 	}
-}
-
-// unpinned is a planted bug: it leaves the image's digest out of a job's record.
-func unpinned(r, _ gossip.Record) gossip.Record {
-	var j record.Job
-	if !isJob(r) || json.Unmarshal(r.Value, &j) != nil {
-		return r
-	}
-	j.Spec.Digest = ""
-	r.Value, _ = json.Marshal(j) // it was JSON before
-	return r
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // This file has faults that last beyond the chaos, while the hosts in Plan.Core are healed. That is easy for a cluster if all nodes
@@ -116,6 +115,3 @@ func (s *Sim) halfBrokenInReach(agents []*agent) (out []*agent) {
 	}
 	return out
 }
-
-// nobodyMute is a planted bug: nodes leave the moves of a job's slots to its coordinator for ever, even if only gossip reaches it.
-func nobodyMute(w *world.World) { nodesAs(w, func(n *world.Node) { n.GossipOnly = false }) }

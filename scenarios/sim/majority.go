@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
@@ -10,7 +11,7 @@ import (
 
 // This file has the invariant that a change made with a majority beats every change that a minority made without knowing of it.
 
-// A changeID identifies a user's change to a job. Unlike a stamp, it stays the same if a planted bug alters the record.
+// A changeID identifies a user's change to a job. Unlike a stamp, it does not depend on the rules that this file checks.
 type changeID struct {
 	key, writer string
 	updatedAt   int64
@@ -95,20 +96,4 @@ func (s *Sim) majorityMayPrevail(removal gossip.Record) bool {
 	return isMinoritys && (!isJob(removal) || s.majorityWrote[removal.Key])
 }
 
-// countWritesOnly is a planted bug: a job's stamp has no precedence, so that the side with more writes wins.
-func countWritesOnly(r, _ gossip.Record) gossip.Record {
-	if isJob(r) && r.Removed {
-		r.Stamp.Mid = record.RemovedMid
-	} else if isJob(r) {
-		r.Stamp.Mid = ""
-	}
-	return r
-}
-
-// keepRecreation is a planted bug: a new incarnation has no precedence, so that no majority's change is reinstated over it.
-func keepRecreation(r, old gossip.Record) gossip.Record {
-	if isJob(r) && old.Removed {
-		r.Stamp.Mid = ""
-	}
-	return r
-}
+func isJob(r gossip.Record) bool { return strings.HasPrefix(r.Key, "j/") }

@@ -140,9 +140,7 @@ func (a *agent) disconnected(id api.NodeID, boot string) {
 	l.synced = false
 	l.broken = 0
 	l.syncing = 0
-	if !a.sim.bug.SlowDeath {
-		a.act(a.detector.Disconnected(string(id)))
-	}
+	a.act(a.detector.Disconnected(string(id)))
 	a.tickSoon()
 }
 
@@ -172,9 +170,6 @@ func (a *agent) act(acts []members.DetectorAction) {
 		}
 		a.ask(api.NodeID(act.Helper), func(dst *agent, answer func(func())) {
 			r := a.sim.dial(dst.host, id)
-			if a.sim.bug.Unconfirmed {
-				r = members.ProbeRefused
-			}
 			answer(func() {
 				a.decided(func() { a.detector.Confirmed(act.ID, act.Helper, act.Round, r, a.now()) })
 			})

@@ -99,7 +99,7 @@ func (a *agent) askFor(patience time.Duration, to api.NodeID, serve func(dst *ag
 // synced reports whether this node knows that it has compared tables with another one since they
 // connected.
 func (a *agent) synced(id api.NodeID) bool {
-	return id == a.id || a.sim.bug.PushUnsynced || a.link(id).synced
+	return id == a.id || a.link(id).synced
 }
 
 // trusts reports whether the records in another agent's message may be merged: both sides must have
@@ -108,7 +108,7 @@ func (a *agent) trusts(from *agent, sent bool) bool {
 	if !sent || !a.synced(from.id) {
 		return false
 	}
-	return a == from || a.sim.bug.PushUnsynced || a.link(from.id).boot == from.boot
+	return a == from || a.link(from.id).boot == from.boot
 }
 
 // push sends records to another node's disk, if the two have compared tables. If not, it starts a
@@ -162,9 +162,6 @@ func (a *agent) sync(id api.NodeID) {
 			return
 		}
 		dst := h.agent
-		if a.sim.bug.SyncWhenReady && dst.core.Phase.CheckReady() != nil {
-			return
-		}
 		c.sides, c.boots = [2]*agent{a, dst}, [2]string{a.boot, dst.boot}
 		var hello gossip.SyncMessage
 		c.sessions[0], hello = a.table.StartSync(a.now(), a.syncArgs(id))
@@ -173,11 +170,7 @@ func (a *agent) sync(id api.NodeID) {
 }
 
 func (a *agent) syncArgs(id api.NodeID) gossip.SyncArgs {
-	args := gossip.SyncArgs{Peer: string(id), Boot: a.boot, Members: a.others(), SendHeard: true}
-	if a.sim.bug.OwnSyncs {
-		args.Members = nil
-	}
-	return args
+	return gossip.SyncArgs{Peer: string(id), Boot: a.boot, Members: a.others(), SendHeard: true}
 }
 
 // send brings messages of one side to the other.
@@ -216,9 +209,7 @@ func (c *syncExchange) step(side int, m gossip.SyncMessage) bool {
 		a.sim.broken("sync of " + a.host.name + " with " + other.host.name + ": " + err.Error())
 		return false
 	}
-	if len(out.Quarantined) > 0 && a.sim.bug.NoQuarantine {
-		a.propagate(a.table.Load(a.now(), out.Quarantined...), "")
-	} else if len(out.Quarantined) > 0 {
+	if len(out.Quarantined) > 0 {
 		keys := make([]string, len(out.Quarantined))
 		for i, r := range out.Quarantined {
 			keys[i] = r.Key
@@ -262,9 +253,6 @@ func (a *agent) completed(c *syncExchange, side int) {
 
 // syncWithSomebody compares tables with a random node, and with one that may lack records.
 func (a *agent) syncWithSomebody() {
-	if a.sim.bug.NoAntiEntropy {
-		return
-	}
 	var all []api.NodeID
 	for _, id := range a.core.Peers.Alive() {
 		if l := a.link(api.NodeID(id)); l.connected && l.syncing == 0 {

@@ -5,9 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -94,9 +92,4 @@ func (s *Sim) migrateTo(at *host, st Step) {
 	for _, r := range recs {
 		a.hold(r, func() {})
 	}
-}
-
-// neverMigrate is a planted bug: a node migrates no volumes, whoever wants them elsewhere.
-func neverMigrate(actions []action.Action, _ *reconcile.State) []action.Action {
-	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.Migrate); return ok })
 }

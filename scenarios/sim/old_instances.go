@@ -1,11 +1,8 @@
 package sim
 
 import (
-	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -64,9 +61,4 @@ func (h *host) reusesSince(c *runtime.Container, epoch uint64) bool {
 func (a *agent) isEarlier(k record.SlotKey, epoch uint64) bool {
 	rec := a.core.Table.Slot(k)
 	return rec != nil && rec.OldInstance != nil && rec.OldInstance.Node == a.id && rec.OldInstance.Epoch == epoch
-}
-
-// neverEnds is a planted bug: a node does not record that an old instance has ended.
-func neverEnds(actions []action.Action, _ *reconcile.State) []action.Action {
-	return slices.DeleteFunc(actions, func(a action.Action) bool { s, ok := a.(action.Serve); return ok && s.Container == nil })
 }

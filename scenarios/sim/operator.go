@@ -127,20 +127,12 @@ func (s *Sim) write(at *host, what string, change change.Change) {
 // store has a node write a record, and acknowledge it when it is on enough disks. Further records are written with it.
 func (s *Sim) store(at *host, what string, r gossip.Record, with ...gossip.Record) {
 	a := at.agent
-	r = a.written(r)
 	wanted := a.core.Peers.DurableDisks(a.now())
-	enough := wanted
-	switch {
-	case s.bug.AckEarly:
-		enough = 1
-	case s.bug.AckLiving:
-		enough = min(wanted, 1+len(a.core.Peers.Alive()))
-	}
 	on := map[*host]bool{}
 	over := false
 	count := func(h *host) {
 		on[h] = true
-		if !over && len(on) >= enough {
+		if !over && len(on) >= wanted {
 			over = true
 			s.note("acknowledged", what)
 			s.acknowledged(r, on, wanted)
@@ -158,7 +150,7 @@ func (s *Sim) store(at *host, what string, r gossip.Record, with ...gossip.Recor
 	if r.Removed {
 		s.removals = append(s.removals, r)
 	}
-	a.askDisks(enough-1, func() bool { return over }, func(id api.NodeID) {
+	a.askDisks(wanted-1, func() bool { return over }, func(id api.NodeID) {
 		a.replicate(id, r, true, count, func() { over = true })
 	})
 }
@@ -166,7 +158,7 @@ func (s *Sim) store(at *host, what string, r gossip.Record, with ...gossip.Recor
 // confirm calls done when the records of the keys are on as many disks as an award needs. That may
 // never happen.
 func (a *agent) confirm(keys []string, done func()) {
-	if len(keys) == 0 || a.sim.bug.AwardUnnoted {
+	if len(keys) == 0 {
 		done()
 		return
 	}
@@ -221,7 +213,7 @@ func (a *agent) replicate(id api.NodeID, r gossip.Record, again bool, durable fu
 			return
 		}
 		dst.takePush(a.id, forward, r)
-		if cur, ok := dst.table.Get(r.Key); ok && cur.Stamp.Compare(r.Stamp) != 0 && !a.sim.bug.AckVoid {
+		if cur, ok := dst.table.Get(r.Key); ok && cur.Stamp.Compare(r.Stamp) != 0 {
 			answer(func() { // its record is greater or of another incarnation
 				void()
 				a.propagate(a.table.Merge(a.now(), cur), id)

@@ -67,12 +67,8 @@ const chaosEnds = 60 * time.Second
 func (p Plan) String() string { return fmt.Sprintf("%s, seed %d", p.Script.Name, p.Seed) }
 
 // Command returns the command that repeats the run, and prints everything that happens in it.
-func (p Plan) Command(bug Bug) string {
-	command := fmt.Sprintf("go run ./scenarios/sim/run --script %s --seed %d --runs 1 --trace", p.Script.Name, p.Seed)
-	if bug.Name != "" {
-		command += " --without " + bug.Name
-	}
-	return command
+func (p Plan) Command() string {
+	return fmt.Sprintf("go run ./scenarios/sim/run --script %s --seed %d --runs 1 --trace", p.Script.Name, p.Seed)
 }
 
 // mix appends random writes, and random faults from menu.

@@ -28,7 +28,7 @@ func TestRepairStartsOnce(t *testing.T) {
 	// Odd seeds would have a detector of silence that lies, and starts spares.
 	plan := Plan{Seed: *repairSeed * 2, Nodes: nodes, retention: gossip.DefaultRetention}
 	plan.noCrashes = true
-	s := newSim(plan, Bug{})
+	s := newSim(plan)
 	t.Cleanup(func() {
 		for _, h := range s.hosts {
 			h.kill()

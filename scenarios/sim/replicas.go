@@ -11,10 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
@@ -183,35 +180,4 @@ func (w *worker) readSnapshotTime(e *effect.ReadSnapshotTime, done func(error)) 
 // isReplica reports whether r is the volume record of a replica.
 func isReplica(r gossip.Record) bool {
 	return strings.HasPrefix(r.Key, record.VolumePrefix) && bytes.Contains(r.Value, []byte(`"copy":true`))
-}
-
-// replicasAsPrimaries is a planted bug: a node records replicas as volumes that tasks are to use.
-func replicasAsPrimaries(r, _ gossip.Record) gossip.Record {
-	if isReplica(r) && !r.Removed {
-		r.Value = bytes.Replace(r.Value, []byte(`"chosen":-1`), []byte(`"chosen":1`), 1)
-		r.Value = bytes.Replace(r.Value, []byte(`"copy":true`), []byte(`"copy":false`), 1)
-	}
-	return r
-}
-
-// replicasStay is a planted bug: a node removes no records of replicas.
-func replicasStay(r, old gossip.Record) gossip.Record {
-	if isReplica(r) && r.Removed {
-		return old
-	}
-	return r
-}
-
-// stopsReplicating is a planted bug: a node updates replicas only twice.
-func stopsReplicating(*core.Core) core.Faults {
-	times := 0
-	return core.Faults{Actions: func(actions []action.Action, _ *reconcile.State) []action.Action {
-		return slices.DeleteFunc(actions, func(a action.Action) bool {
-			_, replicas := a.(action.Replicate)
-			if replicas {
-				times++
-			}
-			return replicas && times > 2
-		})
-	}}
 }

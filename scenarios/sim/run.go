@@ -30,10 +30,9 @@ type Result struct {
 	foundByStep bool // a scripted step has found the violation
 }
 
-// Run executes a plan with a planted bug, or with the zero Bug. If tell is not nil, it is called with a line for everything that
-// happens.
-func Run(p Plan, bug Bug, tell func(line string)) Result {
-	s := newSim(p, bug)
+// Run executes a plan. If tell is not nil, it is called with a line for everything that happens.
+func Run(p Plan, tell func(line string)) Result {
+	s := newSim(p)
 	s.tell = tell
 	r := Result{Plan: p}
 	for _, st := range p.Steps {

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -31,11 +29,6 @@ var _ = register(Script{
 			h.amnesic = false
 			h.endLoss()
 		},
-	},
-	bugs: []Bug{
-		plant("lost-table-trusted", "a node whose table is lost keeps the containers of jobs that it does not know",
-			core.Faults{Bug: planted.TrustsLostTable}),
-		plant("any-table", "a lost table comes back only from a node that has had one all along", core.Faults{Bug: planted.TrustsAnyTable}),
 	},
 })
 

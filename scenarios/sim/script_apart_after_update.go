@@ -19,7 +19,6 @@ var _ = register(Script{
 		p.add(chaosEnds-time.Second, 0, "check replicas", 0)
 	},
 	steps: map[string]func(*Sim, *host, Step){"check replicas": func(s *Sim, _ *host, _ Step) { s.checkOneSlotPerNode() }},
-	bugs:  []Bug{{Name: "stacks-by-score", Rule: "a node without a replica wins before one with a better score", SpreadByScore: true}},
 })
 
 // checkOneSlotPerNode checks that no node has the latest attempts of two slots of one job.

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script submits a job whose tasks run at most once, and breaks the nodes that award, accept or start the
@@ -35,11 +32,5 @@ var _ = register(Script{
 			}
 		}
 		p.addWrite(at, awarder, "submit", "once", 1+rng.IntN(3))
-	},
-	bugs: []Bug{
-		plant("once-again", "a task that runs at most once does not run again if it may have run",
-			core.Faults{World: onceAsAny, Standing: func(st *bidding.SlotView) { st.MayHaveRun = false }}).from(1),
-		{Name: "start-unmarked", Rule: "before a task that runs at most once starts, a record on disk says so",
-			StartUnmarked: true, Seed: 101},
 	},
 })

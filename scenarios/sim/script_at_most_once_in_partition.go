@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script drains all nodes, so that tasks that run at most once have to wait, divides the cluster, and resumes the nodes. Each side
@@ -19,11 +17,5 @@ var _ = register(Script{
 		}
 		p.addWrite(at+2*time.Second, rng.IntN(p.Nodes), "submit", "once", 1+rng.IntN(3))
 		p.split(at+4*time.Second, 3+rng.IntN(p.Nodes-5), 25*time.Second)
-	},
-	bugs: []Bug{
-		plant("many-takers", "if the tasks of a job run at most once, only the node that took the job awards them",
-			core.Faults{World: allAwarders}),
-		plant("usurped", "no other node awards tasks that run at most once while the node that took the job is a member",
-			core.Faults{World: onlyLiving}),
 	},
 })

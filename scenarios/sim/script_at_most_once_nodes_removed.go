@@ -29,8 +29,4 @@ var _ = register(Script{
 			p.Steps = append(p.Steps, Step{At: at + 20*time.Second, Do: "forget", Host: third, Peer: gone})
 		}
 	},
-	bugs: []Bug{
-		{Name: "award-unnoted",
-			Rule: "an award of a task that runs at most once is noted on enough disks before it is sent", AwardUnnoted: true},
-	},
 })

@@ -6,9 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/autoscale"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -61,12 +59,6 @@ var _ = register(Script{
 				s.violate("unscaled", "%s wants %d tasks, and needs all %d", h.name, job.Replicas(), scaledMax)
 			}
 		},
-	},
-	bugs: []Bug{
-		plant("scale-past-bounds", "autoscaling keeps to the job's bounds", core.Faults{Bug: planted.ScalesPastBounds}),
-		plant("scale-down-in-minority", "only a node that sees most members removes tasks", core.Faults{Bug: planted.ScalesDownInMinority}),
-		plant("missing-is-idle", "the use of a task without a reading is unknown", core.Faults{Bug: planted.TakesMissingAsIdle}),
-		plant("start-is-load", "the use of a task that is warming up adds no tasks", core.Faults{Bug: planted.TakesStartAsLoad}),
 	},
 })
 

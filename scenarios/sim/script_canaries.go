@@ -5,9 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/change"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script updates a job with one canary. Then nodes fail or drain, and the job grows. No other slot may get the new version
@@ -27,9 +25,6 @@ var _ = register(Script{
 		p.addWrite(at+41*time.Second, user, "put", job, 2)
 	},
 	steps: map[string]func(*Sim, *host, Step){"canary": (*Sim).updateCanaries, "countcanaries": (*Sim).checkCanaries},
-	bugs: []Bug{
-		plant("canaries-spread", "until a version is promoted, only its canaries run it", core.Faults{Bug: planted.SpreadsCanaries}),
-	},
 })
 
 // updateCanaries gives st.N tasks of a job another version.

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 const spareWithin = 3 * time.Second
@@ -27,9 +25,6 @@ var _ = register(Script{
 		p.addWrite(at+spareWithin, 0, "served", "web", 2)
 	},
 	steps: map[string]func(*Sim, *host, Step){"shutdown": shutDown, "served": checkSpareRuns},
-	bugs: []Bug{
-		plant("wait-for-reboot", "stateless tasks do not wait for a host that was shut down", core.Faults{Bug: planted.AwaitsStoppedHost}),
-	},
 })
 
 // checkSpareRuns is checkServed, unless false silences since the shutdown may have left no node for the spare. A silent node gets none.

@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script has two nodes change a job at the same moment. No more slots may move at once than the job allows.
@@ -24,9 +22,5 @@ var _ = register(Script{
 			p.addWrite(t, one, "put", "web", 6)
 			p.addWrite(t+time.Duration(rng.Int64N(int64(4*time.Millisecond))), p.other(rng, one), "put", "web", 6)
 		}
-	},
-	bugs: []Bug{
-		plant("all-at-once", "no more slots move at once than the job allows", core.Faults{World: allParallel}),
-		{Name: "ack-void", Rule: "a disk that has a greater record does not count for a write", AckVoid: true},
 	},
 })

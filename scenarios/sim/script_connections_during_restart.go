@@ -1,13 +1,11 @@
 package sim
 
 import (
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // This script lets all hosts connect to a job with three tasks, while the agent of one stops in an orderly way and comes back. No
@@ -23,9 +21,6 @@ var _ = register(Script{
 	steps: map[string]func(*Sim, *host, Step){
 		"visit":       func(s *Sim, _ *host, _ Step) { s.startClients(0) },
 		"stop-slowly": (*Sim).stopSlowly,
-	},
-	bugs: []Bug{
-		{Name: "connects-after-goodbye", Rule: "the tasks of an agent that stops get no new connections", MeshWorld: forgetGoodbyes},
 	},
 })
 
@@ -51,14 +46,4 @@ func (s *Sim) stopSlowly(h *host, st Step) {
 		}
 	})
 	s.after(3*time.Second, func() { h.upgrade(st.For) })
-}
-
-// forgetGoodbyes is a planted bug: the mesh does not know which agents have said that they stop.
-func forgetGoodbyes(w *world.World) {
-	w.Nodes = maps.Clone(w.Nodes)
-	for id, n := range w.Nodes {
-		c := *n
-		c.Contact.RestartingBoot = ""
-		w.Nodes[id] = &c
-	}
 }

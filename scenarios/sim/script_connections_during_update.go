@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script lets all hosts connect to a job while one of its nodes drains, the job changes, or it gets fewer
@@ -34,15 +31,5 @@ var _ = register(Script{
 	steps: map[string]func(*Sim, *host, Step){
 		"visit":     func(s *Sim, _ *host, st Step) { s.startClients(st.For) },
 		"misdirect": func(s *Sim, h *host, st Step) { s.breakJob(h, st, misdirected) },
-	},
-	bugs: []Bug{
-		plant("end-at-once", "a task ends only after other nodes have heard that it gets no more connections",
-			core.Faults{Local: endAtOnce}),
-		plant("deaf-successor", "an old copy goes on until the next one listens too", core.Faults{Local: forgetPorts}).from(6),
-		plant("wrong-port", "an old copy goes on until the next one listens on the ports that their job publishes",
-			core.Faults{Local: forgetPublished}).from(3),
-		plant("forget-past-attempts", "a reclaimed task takes connections until other nodes have heard of its successor",
-			core.Faults{Bug: planted.ForgetsPastAttempts}).from(1000027),
-		{Name: "only-healthy", Rule: "if no task is healthy, connections go to those that never were", MeshWorld: onlyHealthy, Seed: 4},
 	},
 })

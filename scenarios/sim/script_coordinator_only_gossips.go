@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script lets only gossip through to and from the coordinator of a job, and then submits the job. Other nodes must step in.
@@ -15,9 +13,5 @@ var _ = register(Script{
 		p.addWrite(at, 0, "submit", "web", 2)
 		p.addOf(at+4*time.Second, "coordinator", "api", "mute", time.Minute)
 		p.addOf(at+7*time.Second, "other", "api", "submit", 0)
-	},
-	bugs: []Bug{
-		plant("no-take-over", "other nodes take over from a coordinator that does not answer",
-			core.Faults{Actions: dropAsks, World: neverStepIn}),
 	},
 })

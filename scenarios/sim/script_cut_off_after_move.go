@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script migrates the volume of jobFailover, and cuts its new primary off at about the time when the task starts there. Then a user
@@ -26,9 +23,5 @@ var _ = register(Script{
 		at += 4*time.Second + time.Duration(rng.Int64N(int64(6*time.Second)))
 		p.add(at, 1, "isolate", 30*time.Second)
 		p.addWrite(at+10*time.Second, 2, "move", jobFailover, 2)
-	},
-	bugs: []Bug{
-		plant("guard-stays-behind", "after a planned move, the new home needs the promises of the same members from the start",
-			core.Faults{Bug: planted.DropsQuorumOnMove}).from(6),
 	},
 })

@@ -22,8 +22,4 @@ var _ = register(Script{
 		p.addWrite(at+4*time.Second, by, "remove", "data", 0)
 		p.addWrite(chaosEnds-time.Second, by, "inventory", "data", 0)
 	},
-	bugs: []Bug{
-		{Name: "homes-for-ever", Rule: "the record of where a removed job had its data goes after a while", Written: pinStays},
-		{Name: "homes-revived", Rule: "a node that was away does not bring such a record back", ForgetPins: true, Seed: 22},
-	},
 })

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script begins with two hosts on which an earlier cluster has left a volume: one with the last data, and one with older ones. The
@@ -23,12 +20,6 @@ var _ = register(Script{
 	steps: map[string]func(*Sim, *host, Step){
 		"leavedata":  leaveData,
 		"deletedata": deleteData,
-	},
-	bugs: []Bug{
-		plant("any-found-volume", "a task waits if several engines have its volume from an earlier cluster",
-			core.Faults{Bug: planted.HidesFoundVolumes}),
-		plant("silent-not-asked", "only the auction of a spare leaves out silent nodes",
-			core.Faults{Bug: planted.SkipsSilentBidders}).from(1),
 	},
 })
 

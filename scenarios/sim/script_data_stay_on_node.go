@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script runs tasks that write to their node's disk. Again and again it drains, stops or cuts off the node, and changes the job or
@@ -13,9 +11,5 @@ var _ = register(Script{
 	Name: "data-stay-on-node",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.disturb(rng, at, "data")
-	},
-	bugs: []Bug{
-		{Name: "homeless", Rule: "a node records that it has the data of a slot before the task writes any", NoPins: true},
-		plant("two-writers", "a task with data starts only when the copy before it has ended", core.Faults{Local: ignoreVolumes}).from(1),
 	},
 })

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -28,10 +26,6 @@ var _ = register(Script{
 		p.addOf(at+20*time.Second, "coordinator", jobNoRollback, "repair", 0)
 	},
 	steps: map[string]func(*Sim, *host, Step){"shutdown": shutDown, "served": checkServed, "repair": (*Sim).repairJob},
-	bugs: []Bug{
-		plant("no-last-good", "a slot that loses its old task during a bad update gets a spare in the old version",
-			core.Faults{Bug: planted.SparesNoOldVersion}),
-	},
 })
 
 // checkServed checks that st.N slots of the job have a running instance of a version that works.

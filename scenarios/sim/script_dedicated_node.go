@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script dedicates a node while the others learn of that late, and then crashes the nodes
@@ -25,8 +23,5 @@ var _ = register(Script{
 	},
 	steps: map[string]func(*Sim, *host, Step){
 		"dedicate": func(s *Sim, h *host, _ Step) { s.label(h, api.PoolLabel, "gpu") },
-	},
-	bugs: []Bug{
-		plant("no-pools", "a dedicated node takes only the jobs that ask for it", core.Faults{Bug: planted.IgnoresPools}),
 	},
 })

@@ -29,8 +29,4 @@ var _ = register(Script{
 			at += 8 * time.Second
 		}
 	},
-	bugs: []Bug{
-		{Name: "ack-living", Rule: "members that are not alive count when a write needs enough disks", AckLiving: true, Seed: 1},
-		{Name: "ack-early", Rule: "a write is acknowledged when it is on enough disks", AckEarly: true},
-	},
 })

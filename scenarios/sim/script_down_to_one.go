@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // This script ends all hosts but the first: at once if their deaths leave evidence, and otherwise one after another. The last host
@@ -52,17 +49,4 @@ var _ = register(Script{
 			s.violate("unserved", "the last host does not run %s", st.Job)
 		},
 	},
-	bugs: []Bug{
-		plant("no-evidence", "a member whose host shows that it is dead does not count", countAgain(func(n *world.Node) { n.Halted = false })),
-		plant("no-write-off", "a member does not count once half of the members have outlived it",
-			countAgain(func(n *world.Node) { n.Contact.WrittenOff = false })),
-	},
 })
-
-// countAgain returns a planted bug that changes what a node knows of the members before it counts them.
-func countAgain(change func(*world.Node)) core.Faults {
-	return core.Faults{World: func(w *world.World) {
-		nodesAs(w, change)
-		w.Minority = w.FindMinority(time.Time{})
-	}}
-}

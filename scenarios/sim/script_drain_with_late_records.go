@@ -15,7 +15,4 @@ var _ = register(Script{
 		p.addOf(at+30*time.Millisecond, "others", "batchlong", "lag", 12*time.Second)
 		p.addOf(at+2*time.Second, "owner", "batchlong", "drain", 0)
 	},
-	bugs: []Bug{
-		{Name: "award-alone", Rule: "an award brings the records of its job and slots", AwardWithoutRecords: true},
-	},
 })

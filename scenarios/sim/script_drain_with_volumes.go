@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script drains the node that has tasks with volumes. The tasks must leave it.
@@ -16,8 +14,5 @@ var _ = register(Script{
 		p.Nodes = max(p.Nodes, 3)
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 1+rng.IntN(2))
 		p.addOf(at+8*time.Second, "owner", "vault", "drain", 0)
-	},
-	bugs: []Bug{
-		plant("data-stay", "the volumes of a task go along when its node drains", core.Faults{Actions: neverMigrate}),
 	},
 })

@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script updates a job to a version that crashes and corrupts its data. The job must go back once, and not
@@ -15,9 +13,5 @@ var _ = register(Script{
 		p.noise, p.promises = noise{}, promises{noCrashes: true}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobCorrupting, 1)
 		p.addWrite(at+5*time.Second+time.Duration(rng.Int64N(int64(5*time.Second))), rng.IntN(p.Nodes), "spoil", jobCorrupting, 0)
-	},
-	bugs: []Bug{
-		plant("ruined-again", "a job whose update has failed is not tried again for ever if its earlier form fails too",
-			core.Faults{World: forgetFinished}),
 	},
 })

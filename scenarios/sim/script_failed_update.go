@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script updates a job to a version whose tasks crash, and may change it once more before they have failed. All the time, each
@@ -25,13 +23,5 @@ var _ = register(Script{
 		if rng.IntN(2) == 0 {
 			p.addWrite(at+35*time.Second, rng.IntN(p.Nodes), "put", job, 1+rng.IntN(p.Nodes))
 		}
-	},
-	bugs: []Bug{
-		plant("unproven", "an old copy goes on until the next one has run for a while",
-			core.Faults{Local: provenAtOnce, World: forgetTrials}),
-		plant("no-way-back", "a job whose new version fails gets the earlier one again", core.Faults{Actions: neverRollBack}),
-		{Name: "just-before", Rule: "a job goes back to the version that worked last, whatever was changed since", Written: justBefore},
-		plant("stopped-unproven", "a job also goes back if its tasks stop before the next ones start",
-			core.Faults{World: forgetStopped}).from(5),
 	},
 })

@@ -4,9 +4,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script runs a database whose volume has replicas, and then loses or cuts off its primary, while others fail, leave, join or are
@@ -38,11 +35,5 @@ var _ = register(Script{
 			}
 			at += 10*time.Second + time.Duration(rng.Int64N(int64(18*time.Second)))
 		}
-	},
-	bugs: []Bug{
-		plant("writes-on", "a task on a volume with copies runs only while its node reaches enough members",
-			core.Faults{Bug: planted.WritesWithoutLease}).from(44),
-		{Name: "no-leases", Rule: "such a task also ends if its agent cannot stop it", NoLeases: true, Seed: 2},
-		{Name: "later-lost", Rule: "what an earlier home has written last is kept", ForgetDiverged: true, Seed: 15},
 	},
 })

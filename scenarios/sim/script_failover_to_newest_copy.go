@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script cuts off one host for a while, so that its replica is stale if it has one, and then crashes the primary of jobFailover. The
@@ -19,8 +16,5 @@ var _ = register(Script{
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobFailover, 2)
 		p.add(at+10*time.Second, rng.IntN(p.Nodes), "isolate", 11*time.Second)
 		p.addOf(at+20*time.Second, "owner", jobFailover, "crash", 0)
-	},
-	bugs: []Bug{
-		plant("any-copy", "the newest copy takes over", core.Faults{Bug: planted.PromotesAnyReplica}).from(1),
 	},
 })

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script has all others take the primary of jobFailover for dead, although it works, or divides the cluster into two halves. Or it
@@ -36,11 +33,5 @@ var _ = register(Script{
 			p.add(late, 2, "kill", 0)
 			p.add(late+300*time.Millisecond, 2, "boot", 0)
 		}
-	},
-	bugs: []Bug{
-		plant("promised-twice", "a member promises a volume to one node at a time", core.Faults{Bug: planted.GrantsTwice}).from(11),
-		plant("promised-anew", "a member that restarts promises nothing to a node that takes over",
-			core.Faults{Bug: planted.GrantsAfterRestart}).from(24),
-		plant("few-promises", "a node that takes over needs more than half", core.Faults{Bug: planted.PromotesWithHalf}),
 	},
 })

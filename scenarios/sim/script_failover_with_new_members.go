@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script cuts off the primary of jobFailover together with hosts that are new to the cluster. They are the majority of hosts, but
@@ -29,9 +26,5 @@ var _ = register(Script{
 		for i := 1; i <= 3; i++ {
 			p.add(at+14*time.Second+time.Duration(rng.Int64N(int64(10*time.Second))), i, "boot", 0)
 		}
-	},
-	bugs: []Bug{
-		plant("new-voters", "until enough members know whose promises count, those of before count too",
-			core.Faults{Bug: planted.SkipsJointQuorum}),
 	},
 })

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script kills the agent of jobFailover's primary for good at a moment when its container might have no lease: the task has just
@@ -28,10 +25,5 @@ var _ = register(Script{
 		p.addOf(at+16*time.Second, "owner", jobFailover, "slow", 10*time.Second)
 		p.add(at+16*time.Second, 2, "boot", 0)
 		p.addOf(at+18*time.Second+time.Duration(rng.Int64N(int64(5*time.Second))), "owner", jobFailover, "kill", 0)
-	},
-	bugs: []Bug{
-		plant("lease-after-start", "such a task gets its lease before it starts", core.Faults{Bug: planted.StartsWithoutLease}).from(46),
-		plant("lease-after-guard", "no node can take over before the tasks that run have their leases",
-			core.Faults{Bug: planted.OpensFailoverEarly}),
 	},
 })

@@ -16,7 +16,4 @@ var _ = register(Script{
 		one := rng.IntN(p.Nodes)
 		p.Steps = append(p.Steps, Step{At: at + 5*time.Second, Do: "reset", Host: one, Peer: p.other(rng, one), For: 20 * time.Second})
 	},
-	bugs: []Bug{
-		{Name: "unconfirmed", Rule: "a second node has to confirm a death", Unconfirmed: true, Seed: 1},
-	},
 })

@@ -4,8 +4,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -36,8 +34,5 @@ var _ = register(Script{
 				}
 			}
 		},
-	},
-	bugs: []Bug{
-		plant("always-reclaim", "a flapping node leaves its stateless tasks where they are", core.Faults{Bug: planted.ReclaimsAfterFlaps}),
 	},
 })

@@ -5,9 +5,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/loss"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -24,10 +22,6 @@ var _ = register(Script{
 		p.add(at+10*time.Second, rng.IntN(p.Nodes), "foretell", 35*time.Second)
 	},
 	steps: map[string]func(*Sim, *host, Step){"foretell": (*Sim).foretell},
-	bugs: []Bug{
-		plant("foresee-no-rivals", "a forecast promises room only if other tasks cannot take it",
-			core.Faults{Bug: planted.ForeseesNoRivals}).from(30),
-	},
 })
 
 // foretell crashes a host, and after st.For compares what runs with the forecast of its loss.

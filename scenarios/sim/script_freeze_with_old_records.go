@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script cuts off a node. Meanwhile a slot of a job with "freeze" moves from a draining node to another
@@ -18,9 +16,5 @@ var _ = register(Script{
 		p.add(at+5*time.Second, rng.IntN(p.Nodes), "isolate", 20*time.Second+time.Duration(rng.Int64N(int64(10*time.Second))))
 		p.addOf(at+8*time.Second, "owner", "freeze", "drain", 0)
 		p.addOf(at+15*time.Second, "owner", "freeze", "kill", 0)
-	},
-	bugs: []Bug{
-		plant("freeze-hearsay", "with \"freeze\", a slot stays where it is until its owner, if it was just met, has sent its records",
-			core.Faults{World: allSynced}).from(39),
 	},
 })

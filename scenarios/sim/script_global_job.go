@@ -4,8 +4,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script runs a global job while nodes die, drain, change their zone and join anew. A node that drains must
@@ -29,11 +27,5 @@ var _ = register(Script{
 				p.Core = append(p.Core, i)
 			}
 		}
-	},
-	bugs: []Bug{
-		plant("wanted-anyway", "a node that drains, or does not meet a constraint, gives up its task of a global job",
-			core.Faults{Local: wantedAnyway}),
-		plant("dead-wanted", "a global job wants no task on a dead node", core.Faults{World: deadWanted}).from(1),
-		plant("no-newcomers", "a node that joins gets a task of each global job", core.Faults{World: noNewcomers}).from(1),
 	},
 })

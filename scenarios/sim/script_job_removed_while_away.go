@@ -23,8 +23,4 @@ var _ = register(Script{
 			p.Steps = append(p.Steps, Step{At: at + 18*time.Second, Do: "forget", Host: remove.Host, Peer: away})
 		}
 	},
-	bugs: []Bug{
-		{Name: "expire-by-age", Rule: "a removal is forgotten only when all members know of it", NoExpiry: true, Seed: 1},
-		{Name: "no-aside", Rule: "a job that was removed while its node was away is set aside", NoQuarantine: true, Seed: 4},
-	},
 })

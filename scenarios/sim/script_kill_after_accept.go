@@ -16,7 +16,4 @@ var _ = register(Script{
 			at += 4 * time.Second
 		}
 	},
-	bugs: []Bug{
-		{Name: "answer-early", Rule: "an award is answered when it is on disk", AnswerEarly: true},
-	},
 })

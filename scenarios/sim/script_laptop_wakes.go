@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script has a host sleep while the others do the run of a job. It wakes before its network does. It must neither repeat the run
@@ -36,8 +33,5 @@ var _ = register(Script{
 				}
 			}
 		},
-	},
-	bugs: []Bug{
-		plant("act-after-sleep", "a node that has slept catches up before it acts for others", core.Faults{Bug: planted.ActsAfterSleep}),
 	},
 })

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script has so many nodes that records spread along the tree. First jobs are submitted, updated and removed while nothing is broken.
@@ -41,11 +39,6 @@ var _ = register(Script{
 		"noise": func(s *Sim, _ *host, _ Step) {
 			s.noise = noise{lost: 0.02, twice: 0.05, late: 0.1, delay: 300 * time.Millisecond}
 		},
-	},
-	bugs: []Bug{
-		{Name: "no-forwarding", Rule: "nodes pass new records on along the tree", NoForwarding: true},
-		plant("figures-kept", "a node gossips its free resources when the table does not show them",
-			core.Faults{Bug: planted.KeepsFiguresToItself}).from(1),
 	},
 })
 

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script has a task that needs a whole node wait in front of many small ones.
@@ -19,7 +16,4 @@ var _ = register(Script{
 		p.Steps = append(p.Steps, Step{At: at + 15*time.Second, Do: "reserved", Peer: -1, Job: jobLarge})
 	},
 	steps: map[string]func(*Sim, *host, Step){"reserved": wantOvertakenRarely},
-	bugs: []Bug{
-		plant("reserve-no-node", "the head of the queue gets a node while smaller tasks wait", core.Faults{Bug: planted.ReservesNoNode}),
-	},
 })

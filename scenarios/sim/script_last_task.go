@@ -4,8 +4,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -26,8 +24,5 @@ var _ = register(Script{
 				s.violate("last-task", "the only task of %s was preempted, although another service has several", st.Job)
 			}
 		},
-	},
-	bugs: []Bug{
-		plant("preempt-last-task", "preemption spares the last task of a service", core.Faults{Bug: planted.PreemptsLastTasks}),
 	},
 })

@@ -4,8 +4,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -21,9 +19,6 @@ var _ = register(Script{
 	},
 	steps: map[string]func(*Sim, *host, Step){
 		"late-disk": func(s *Sim, h *host, st Step) { s.lateDisk(h, st.For) },
-	},
-	bugs: []Bug{
-		plant("below-mount", "a task waits until the disk with its data is mounted", core.Faults{Bug: planted.IgnoresMissingDisk}),
 	},
 })
 

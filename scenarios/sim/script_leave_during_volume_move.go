@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script has a host leave the cluster while volumes are on their way to it. They must not leave the cluster
@@ -25,10 +22,5 @@ var _ = register(Script{
 			p.addOf(at-200*time.Millisecond, "owner", "vault", "down",
 				4500*time.Millisecond+time.Duration(rng.Int64N(int64(1500*time.Millisecond))))
 		}
-	},
-	bugs: []Bug{
-		plant("carried-away", "no node gets volumes while it leaves the cluster", core.Faults{Bug: planted.MigratesToLeaver}).from(1252),
-		plant("left-early", "a node that leaves waits for volumes that are on their way to it",
-			core.Faults{Bug: planted.LeavesEarly}).from(21),
 	},
 })

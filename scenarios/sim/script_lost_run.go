@@ -7,7 +7,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // This script disturbs the node of a scheduled run that has started. The run may complete or fail, but must not start again.
@@ -24,9 +23,6 @@ var _ = register(Script{
 	steps: map[string]func(*Sim, *host, Step){
 		"ahead":       func(_ *Sim, h *host, _ Step) { h.skew = ahead },
 		"disturb run": (*Sim).disturbRun,
-	},
-	bugs: []Bug{
-		plant("lost-run-repeats", "a scheduled run that has started fails with its node", core.Faults{World: forgetStarts}),
 	},
 })
 
@@ -63,9 +59,4 @@ func knowsOfStart(node *core.Core) bool {
 // lostOnlyTry reports whether a scheduled run has started, and was then interrupted or lost with its node.
 func (s *Sim) lostOnlyTry(agents []*agent, j *record.Job, task *record.Assignment) bool {
 	return task.IsOnlyTry(j) && (task.State == api.Failed || s.away(agents, task.Owner()))
-}
-
-// forgetStarts is a planted bug that hides from a coordinator that tasks have started.
-func forgetStarts(w *world.World) {
-	slotsAs(w, func(a *record.Assignment) { a.StartedAt = time.Time{} })
 }

@@ -26,8 +26,4 @@ var _ = register(Script{
 			p.addWrite(first+time.Duration(i)*time.Second, alone, do, "web", 1+i)
 		}
 	},
-	bugs: []Bug{
-		{Name: "more-writes-win", Rule: "a majority's change wins over any number of writes in a minority", Written: countWritesOnly},
-		{Name: "recreation-wins", Rule: "a majority's change is reinstated over a minority's recreation", Written: keepRecreation},
-	},
 })

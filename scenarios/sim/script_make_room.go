@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script spreads small services over all nodes, and submits a task that needs a whole node. While tasks move for it, a service
@@ -32,8 +29,5 @@ var _ = register(Script{
 				s.violate("starved", "%s has not started, although moves can free a node", st.Job)
 			}
 		},
-	},
-	bugs: []Bug{
-		plant("give-room-away", "the capacity that moves free is kept for the waiting task", core.Faults{Bug: planted.GivesRoomAway}),
 	},
 })

@@ -4,8 +4,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -26,10 +24,6 @@ var _ = register(Script{
 		if do := []string{"", "drain", "outage"}[rng.IntN(3)]; do != "" {
 			p.addOf(at+time.Second+time.Duration(rng.Int64N(int64(8*time.Second))), "owner", jobFailing, do, 8*time.Second)
 		}
-	},
-	bugs: []Bug{
-		plant("attempts-per-node", "the count of a batch task's failures follows it to the next node",
-			core.Faults{Bug: planted.ForgetsAttempts}),
 	},
 })
 

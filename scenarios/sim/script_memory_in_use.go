@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -37,11 +35,6 @@ var _ = register(Script{
 		p.add(at+15*time.Second, 0, "crash", 0)
 	},
 	steps: map[string]func(*Sim, *host, Step){"measure": func(s *Sim, h *host, _ Step) { s.measure(h) }},
-	bugs: []Bug{
-		plant("ignore-use", "a bid counts the memory in use", core.Faults{Bug: planted.IgnoresUse}),
-		plant("forget-size", "a task that heals counts as what it has used", core.Faults{Bug: planted.ForgetsSizes}),
-		plant("trust-old-bid", "a winner checks the memory in use again", core.Faults{Bug: planted.TrustsOldBids}),
-	},
 })
 
 // measure gives the node on a host a sample of its memory, and checks that it is not overfilled.

@@ -3,10 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
-	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // This script cuts off fewer than half of the hosts, before the run of a job is due. They learn of the others' deaths one by one, and
@@ -50,14 +46,6 @@ var _ = register(Script{
 				}
 			}
 		},
-	},
-	bugs: []Bug{
-		plant("minority-takes-over", "a node takes over workers and batch tasks only with half of the members", core.Faults{
-			World: func(w *world.World) { w.Minority = nil },
-		}),
-		plant("deaths-add-up", "only members that have answered after a death count for a takeover", core.Faults{Bug: planted.AddsUpDeaths}),
-		plant("hurry-after-partition", "after a partition, all members get time to return",
-			core.Faults{Bug: planted.HurriesAfterPartition}).from(3),
 	},
 })
 

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script cuts off the node of a task with data, and a user moves the task to another node. The old instance runs on. When the
@@ -31,8 +28,4 @@ var _ = register(Script{
 		p.add(at+30*time.Second, second, "keep", 0)
 	},
 	steps: map[string]func(*Sim, *host, Step){"keep": keepTasks},
-	bugs: []Bug{
-		plant("move-undone", "a node does not take a slot again that a person or a failover has moved",
-			core.Faults{Bug: planted.ReclaimsAnySlot}),
-	},
 })

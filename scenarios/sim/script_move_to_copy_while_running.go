@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script cuts off the primary of jobFailover, and a user moves the task to a replica while it still runs on the primary.
@@ -23,9 +20,5 @@ var _ = register(Script{
 		at += 18 * time.Second
 		p.add(at, 0, "isolate", 32*time.Second)
 		p.addWrite(at+6*time.Second+time.Duration(rng.Int64N(int64(8*time.Second))), 1, "move", jobFailover, 1+rng.IntN(2))
-	},
-	bugs: []Bug{
-		plant("hasty-move", "among three members, a task that a person moves to a copy waits until its home has stopped it",
-			core.Faults{Bug: planted.SkipsOldLease}),
 	},
 })

@@ -23,8 +23,4 @@ var _ = register(Script{
 			s.after(s.upTo(5*time.Second), h.boot)
 		},
 	},
-	bugs: []Bug{
-		{Name: "volumes-unrecorded", Rule: "a node records which named volumes it has before a task mounts them", NoVolumeRecords: true},
-		{Name: "volumes-emptied", Rule: "a task waits if its named volume was lost", EmptyVolumes: true, Seed: 13},
-	},
 })

@@ -30,11 +30,6 @@ var _ = register(Script{
 			}
 		}
 	},
-	bugs: []Bug{
-		{Name: "unfenced",
-			Rule:   "with \"freeze\", a job that was removed and created again waits until nobody writes to its volumes any more",
-			NoPins: true},
-	},
 })
 
 // jobNAS is a database on a volume of the network. It freezes in a partition, since two instances of it would destroy the data.

@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script submits a job whose tasks share a volume that nobody has made yet. One node must make it, and no
@@ -14,8 +12,5 @@ var _ = register(Script{
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
 		p.noise, p.promises = noise{}, promises{noCrashes: true, oneAttempt: true}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "vault", 2+rng.IntN(2))
-	},
-	bugs: []Bug{
-		plant("volumes-made", "tasks that share a new volume wait until one node has made it", core.Faults{World: volumesMade}),
 	},
 })

@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script updates a job that does not roll back while no node can start anything, so that the old instance still serves, and then
@@ -22,8 +20,5 @@ var _ = register(Script{
 		host := rng.IntN(p.Nodes)
 		p.add(at+12*time.Second, host, "crash", 0)
 		p.add(at+14*time.Second, host, "boot", 0)
-	},
-	bugs: []Bug{
-		plant("serves-ever", "a node says when an earlier copy that served a slot has ended", core.Faults{Actions: neverEnds}),
 	},
 })

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script moves a task to another node, loses that node, and starts the task without the data, while the
@@ -37,9 +34,5 @@ var _ = register(Script{
 			p.add(at+26*time.Second, first, "boot", 0)
 		}
 		p.addWrite(at+22*time.Second, by, "move", "vault", -1)
-	},
-	bugs: []Bug{
-		plant("old-copy", "a node takes no task of which it has only an old copy of the data",
-			core.Faults{Bug: planted.StartsOnOldData}),
 	},
 })

@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script cuts off a node and puts back an earlier copy of its disk. So the node does not know what it runs,
@@ -24,10 +22,5 @@ var _ = register(Script{
 		p.add(at+9*time.Second, back, "restore", 0)
 		p.add(at+10*time.Second, back, "boot", 0)
 		p.addWrite(at+30*time.Second, back, "scale", "web", 3)
-	},
-	bugs: []Bug{
-		plant("lives-known", "an unknown life of a job counts as removed only after this node has compared tables with others",
-			core.Faults{Local: allIncarnationsKnown}),
-		{Name: "one-writer", Rule: "a stamp names the run of the agent that wrote it, not only the node", Written: byNode},
 	},
 })

@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script cuts off a node, so that it starts all tasks itself, and then puts back an earlier copy of its
@@ -19,8 +17,5 @@ var _ = register(Script{
 		p.add(at+6*time.Second, alone, "isolate", 30*time.Second)
 		p.add(at+20*time.Second, alone, "restore", 0)
 		p.add(at+21*time.Second, alone, "boot", 0)
-	},
-	bugs: []Bug{
-		plant("no-adoption", "the labels of a container count as a record", core.Faults{Actions: neverAdopt}),
 	},
 })

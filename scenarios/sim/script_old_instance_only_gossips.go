@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script lets the move of a task fail, so that the slot should return to its old instance. By
@@ -33,9 +30,5 @@ var _ = register(Script{
 		p.add(move, old, "drain", 0)
 		p.add(move+time.Second, old, "resume", 0)
 		p.add(move+1100*time.Millisecond, old, "mute", 2*time.Second)
-	},
-	bugs: []Bug{
-		plant("wait-for-old-instance", "a slot does not wait for its old instance on a node that only gossip reaches",
-			core.Faults{Bug: planted.AwaitsGossipOnlyNode}),
 	},
 })

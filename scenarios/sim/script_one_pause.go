@@ -4,8 +4,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -28,9 +26,6 @@ var _ = register(Script{
 		p.interrupt(rng, at, rng.IntN(p.Nodes), length, kinds[rng.IntN(len(kinds))]...)
 	},
 	steps: map[string]func(*Sim, *host, Step){"originals": noteOriginals},
-	bugs: []Bug{
-		plant("release-for-repair", "a repair stops only a task that is stuck", core.Faults{Bug: planted.ReleasesForRepair}).from(9),
-	},
 	share: 4,
 })
 

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script pauses a node twice, and then cuts it off. That is its first outage, so it is not flapping, and keeps its tasks.
@@ -23,7 +20,4 @@ var _ = register(Script{
 		p.interrupt(rng, at+55*time.Second, host, 14*time.Second, "isolate")
 	},
 	steps: map[string]func(*Sim, *host, Step){"originals": noteOriginals},
-	bugs: []Bug{
-		plant("stalls-are-flaps", "a pause does not count as a flap", core.Faults{Bug: planted.CountsStallsAsFlaps}).from(1),
-	},
 })

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script cuts off each node once, until shortly after it is declared dead. It returns with duplicates of the other nodes' tasks.
@@ -26,9 +23,4 @@ var _ = register(Script{
 		}
 	},
 	steps: map[string]func(*Sim, *host, Step){"originals": noteOriginals},
-	bugs: []Bug{
-		plant("repair-duplicates", "the duplicates on a returning node wait for their originals",
-			core.Faults{Bug: planted.RepairsDuplicates}).from(2),
-		plant("flap-by-award", "an award by a returning node is no flap of the task's node", core.Faults{Bug: planted.IgnoresAuctioneer}).from(1),
-	},
 })

@@ -4,9 +4,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -26,11 +23,6 @@ var _ = register(Script{
 		}
 	},
 	steps: map[string]func(*Sim, *host, Step){"keep": keepTasks},
-	bugs: []Bug{
-		plant("newer-stays", "when a partition heals, the task that ran all along stays",
-			core.Faults{Local: func(l *reconcile.State) { l.Displaced = nil }}),
-		{Name: "retake-as-new", Rule: "a node that takes a slot again says since when it has had it", Written: reclaimAsNew},
-	},
 })
 
 // keepTasks tells the oracle that no node may stop the tasks that run on h now. A spare is left out,
@@ -65,17 +57,4 @@ func mayYieldToSpare(h *host, task runtime.Labels) bool {
 
 	replacements := (spare.Epoch() - task.Epoch + 1) / 2 // each reclaim takes an epoch too
 	return replacements >= 3 && h.agent.now().Sub(spare.AcceptedAt) >= 3*time.Second
-}
-
-// reclaimAsNew is a planted bug: a reclaimed slot, which runs in its earlier container, looks as new as its epoch.
-func reclaimAsNew(r, _ gossip.Record) gossip.Record {
-	a, err := record.DecodeAssignment(r)
-	if err != nil || a.ReusedContainer == "" {
-		return r
-	}
-	a.OwnedSinceEpoch = a.Epoch()
-	if changed, err := a.Record(time.UnixMilli(r.Time)); err == nil {
-		return changed
-	}
-	return r
 }

@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script pauses the agent of a job's coordinator while the job is submitted, until other nodes have placed
@@ -19,8 +17,5 @@ var _ = register(Script{
 			p.addWrite(at+time.Duration(i+1)*100*time.Millisecond, i, "submit", "web", 2)
 		}
 		p.add(wakes-time.Millisecond, 0, "stay", 0)
-	},
-	bugs: []Bug{
-		plant("act-drowsy", "a node that was paused first leaves its jobs to the others for a moment", core.Faults{World: neverPaused}),
 	},
 })

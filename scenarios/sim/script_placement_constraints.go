@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script runs jobs that may not run everywhere, while nodes get other labels, die and drain, and records
@@ -41,12 +39,5 @@ var _ = register(Script{
 	steps: map[string]func(*Sim, *host, Step){
 		"thin":  func(s *Sim, h *host, _ Step) { s.lowerMaxPerNode(h) },
 		"tally": func(s *Sim, _ *host, _ Step) { s.checkSpread() },
-	},
-	bugs: []Bug{
-		plant("anywhere", "a node refuses tasks if it does not meet a constraint of their job", core.Faults{Bidder: anywhere}),
-		plant("stays-anywhere", "tasks leave a node that does not meet a constraint any more", core.Faults{World: staysAnywhere}).from(4),
-		plant("any-number", "a node refuses more tasks of a job than it may have", core.Faults{Bidder: anyNumber}),
-		plant("stays-crowded", "tasks leave a node that has more of them than it may have", core.Faults{World: staysCrowded}),
-		{Name: "lopsided", Rule: "slots go to the zone that has fewest copies, if the job says so", SpreadByScore: true},
 	},
 })

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script drains two nodes, changes a label and updates services, all within a few seconds. The tasks take a while to
@@ -35,10 +32,5 @@ var _ = register(Script{
 		if rng.IntN(2) == 0 {
 			p.addOf(during()+2*time.Second, "coordinator", jobStopFirst, "upgrade", 2*time.Second)
 		}
-	},
-	bugs: []Bug{
-		plant("replace-before-ready", "a task stops first only when the previous replacement is ready",
-			core.Faults{Bug: planted.ReplacesBeforeReady}),
-		plant("globals-first", "global tasks leave a draining node last", core.Faults{Bug: planted.StopsGlobalsFirst}),
 	},
 })

@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script cuts the power of all hosts while batch tasks run. Even if a task exits with 0 then, it must not
@@ -15,9 +13,5 @@ var _ = register(Script{
 		p.noise, p.noCrashes = noise{}, true
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", []string{"batchlong", "once"}[rng.IntN(2)], 1+rng.IntN(3))
 		p.add(at+time.Second+time.Duration(rng.Int64N(int64(10*time.Second))), 0, "poweroff", 0)
-	},
-	bugs: []Bug{
-		plant("interrupted-done", "a batch task that ends because its machine restarts has not done its work",
-			core.Faults{Local: neverInterrupted}),
 	},
 })

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script blocks the connections of jobFailover's primary, while gossip still reaches it. If
@@ -56,11 +53,5 @@ var _ = register(Script{
 				s.violate("stranded", "%s has lost its lease, and no other node runs %s", primary.name, jobFailover)
 			}
 		},
-	},
-	bugs: []Bug{
-		plant("gossip-is-enough", "a primary that has lost its lease is failed over, even if it still gossips",
-			core.Faults{Bug: planted.TrustsGossip}).from(4),
-		plant("gossips-and-writes", "a primary that only gossip reaches stops its tasks before the failover",
-			core.Faults{Bug: planted.WritesWithoutLease}).from(4),
 	},
 })

@@ -6,10 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -44,12 +41,6 @@ var _ = register(Script{
 			at += time.Duration(1+rng.IntN(1500+5000*i)) * time.Millisecond
 			p.add(at, rng.IntN(p.Nodes), faults[rng.IntN(len(faults))], time.Duration(1+rng.IntN(15))*time.Second)
 		}
-	},
-	bugs: []Bug{
-		plant("beside-victims", "a task starts only when those that it preempts are gone", core.Faults{Bug: planted.StartsBesideVictims}),
-		plant("preempt-equals", "a task is stopped only for one of a higher priority", core.Faults{Bug: planted.PreemptsEquals}),
-		plant("preempt-in-vain", "a node has the image of a task before it stops others for it",
-			core.Faults{Standing: func(st *bidding.SlotView) { st.NotPrepared = nil }}),
 	},
 })
 

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script mixes random writes with nodes that drain and leave, and engines that are slow. Nothing else happens, so no instance may
@@ -19,8 +18,5 @@ var _ = register(Script{
 		p.promises = promises{batchOnce: true, startFirst: true}
 		p.mix(rng, at, gentleSteps)
 		p.withGlobal()
-	},
-	bugs: []Bug{
-		plant("break-before-make", "an old copy stops when the new one runs, and not before", core.Faults{Actions: stopSuperseded}).from(1),
 	},
 })

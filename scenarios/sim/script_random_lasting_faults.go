@@ -4,8 +4,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script mixes random writes with random faults, and heals only some hosts. The others stay cut off or half broken.
@@ -18,8 +16,5 @@ var _ = register(Script{
 		p.mix(rng, at, slices.Concat(gentleSteps, faults))
 		p.withGlobal()
 		p.leaveBroken(rng)
-	},
-	bugs: []Bug{
-		plant("dead-serve", "a dead node does not serve the slots that it had", core.Faults{World: nobodyDies}).from(10),
 	},
 })

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/rebalance"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -46,11 +44,6 @@ var _ = register(Script{
 		"rebalance":  func(s *Sim, h *host, _ Step) { s.checkOneMove(); s.rebalance(h) },
 		"crashtasks": func(s *Sim, h *host, _ Step) { s.crashTasks(h) },
 		"hastasks":   func(s *Sim, h *host, _ Step) { s.checkHasTasks(h) },
-	},
-	bugs: []Bug{
-		plant("rebalance-unproven", "the old copy of a rebalanced task goes on until the next one has run for a while",
-			core.Faults{Bug: planted.RebalancesUnproven}),
-		plant("rebalance-at-once", "a rebalance moves one task of a job at a time", core.Faults{Bug: planted.RebalancesAtOnce}),
 	},
 })
 

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script properly restarts the agent or the machine of the only server, through which the homes meet. They lose each other until
@@ -18,9 +15,5 @@ var _ = register(Script{
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", []string{"web", jobPublished, "freeze"}[rng.IntN(3)], p.Nodes)
 		p.add(at+6*time.Second, 0, "stay", 0)
 		p.add(at+6*time.Second, 0, []string{"upgrade", "reboot"}[rng.IntN(2)], time.Duration(1+rng.IntN(40))*time.Second)
-	},
-	bugs: []Bug{
-		plant("relay-not-awaited", "members are waited for while the relay through which they are reached restarts",
-			core.Faults{Bug: planted.IgnoresRelayRestart}),
 	},
 })

@@ -17,7 +17,4 @@ var _ = register(Script{
 		p.Steps[len(p.Steps)-1].Peer = rng.IntN(p.Nodes)
 		p.addOf(at+5*time.Second, "owner", "batchlong", "drain", 0)
 	},
-	bugs: []Bug{
-		{Name: "no-detour", Rule: "if the coordinator cannot reach the owner of a slot, other nodes pass on its request", NoRelay: true},
-	},
 })

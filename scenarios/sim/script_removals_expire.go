@@ -28,9 +28,4 @@ var _ = register(Script{
 		}
 		p.addWrite(chaosEnds-time.Second, by, "inventory", "web", 0)
 	},
-	bugs: []Bug{
-		{Name: "forget-absences",
-			Rule:           "removals are forgotten without a member that was away for long, even if the others restart again and again",
-			ForgetAbsences: true, Seed: 1},
-	},
 })

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script submits jobs, and stops, removes or scales them to 0 while their slots are awarded. No node may
@@ -20,9 +17,5 @@ var _ = register(Script{
 			p.addWrite(at+20*time.Millisecond+time.Duration(rng.Int64N(int64(60*time.Millisecond))), rng.IntN(p.Nodes), do, name, 0)
 			at += 3 * time.Second
 		}
-	},
-	bugs: []Bug{
-		plant("stale-job", "a node refuses a slot that its own record of the job does not want",
-			core.Faults{Standing: func(st *bidding.SlotView) { st.SameJob, st.Wanted = true, true }}),
 	},
 })

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script removes a stopped node and a job from the cluster. When the removals are forgotten, the node
@@ -25,11 +22,5 @@ var _ = register(Script{
 		for i := range 20 {
 			p.addWrite(at+37*time.Second+time.Duration(i)*200*time.Millisecond, away, "scale", "web", 1+i)
 		}
-	},
-	bugs: []Bug{
-		{Name: "push-unsynced", Rule: "nodes accept records only from nodes that they have compared tables with",
-			PushUnsynced: true, Seed: 3},
-		{Name: "award-gone", Rule: "a job that has left the table is not awarded", AwardGone: true, Seed: 82,
-			Plant: func(*core.Core) core.Faults { return core.Faults{Bug: planted.ActsAfterBoot} }}, // as if it had waited in vain
 	},
 })

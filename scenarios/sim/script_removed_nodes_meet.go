@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script stops two nodes, and removes them and two jobs from the cluster. It submits one of the jobs again,
@@ -34,11 +32,5 @@ var _ = register(Script{
 			}
 			p.add(at+33*time.Second, a, "boot", 0)
 		}
-	},
-	bugs: []Bug{
-		plant("lives-unknown", "containers of a removed life are stopped", core.Faults{Local: noIncarnationsKnown}).from(1),
-		{Name: "no-lives", Rule: "a job that is created again has a later life", Written: sameIncarnation},
-		{Name: "own-syncs", Rule: "a node that was away is not up to date because it met another one that was away", OwnSyncs: true},
-		{Name: "keep-orphans", Rule: "the records of slots are deleted with the life of their job", KeepOrphans: true},
 	},
 })

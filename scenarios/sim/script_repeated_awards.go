@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script drains and resumes all nodes again and again while jobs are submitted and removed. Messages come
@@ -26,9 +23,5 @@ var _ = register(Script{
 			p.addWrite(at+time.Duration(i)*2*time.Second, rng.IntN(p.Nodes), "submit", name, 3)
 			p.addWrite(at+time.Duration(i)*2*time.Second+1900*time.Millisecond, rng.IntN(p.Nodes), "remove", name, 0)
 		}
-	},
-	bugs: []Bug{
-		plant("seq-blind", "if an award is sent twice, only the later sending counts",
-			core.Faults{Standing: func(st *bidding.SlotView) { st.LastSeq = 0 }}).from(4),
 	},
 })

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script restarts the agent of a host at home while the only server, through which the homes meet, reboots. The new agent has not
@@ -19,8 +16,5 @@ var _ = register(Script{
 		p.add(at+6*time.Second, 0, "stay", 0)
 		p.add(at+6*time.Second, 0, "reboot", time.Duration(20+rng.IntN(25))*time.Second)
 		p.add(at+7*time.Second, p.other(rng, 0), "upgrade", time.Second)
-	},
-	bugs: []Bug{
-		plant("act-after-boot", "a node that has started catches up before it acts for others", core.Faults{Bug: planted.ActsAfterBoot}),
 	},
 })

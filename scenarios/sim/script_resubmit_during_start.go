@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script fills the cluster with a job, and removes the job and submits it again while its tasks still
@@ -21,9 +18,5 @@ var _ = register(Script{
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 5*p.Nodes)
 		p.addWrite(at+2*time.Second, rng.IntN(p.Nodes), "remove", "web", 0)
 		p.addWrite(at+3*time.Second, rng.IntN(p.Nodes), "submit", "web", 5*p.Nodes)
-	},
-	bugs: []Bug{
-		plant("forget-starts", "a start that has begun counts as used room, even if another node has the slot by now",
-			core.Faults{Bug: planted.ForgetsStarts}),
 	},
 })

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script kills all agents just after a job was submitted, and starts them one by one. The first ones may not know where its tasks
@@ -22,10 +19,5 @@ var _ = register(Script{
 			p.add(at, i, "kill", 0)
 			p.add(at+time.Second+time.Duration(turn)*pause, i, "boot", 0)
 		}
-	},
-	bugs: []Bug{
-		plant("any-witness", "nodes that were away together do not reassure each other", core.Faults{Bug: planted.TrustsAnyWitness}),
-		plant("overdue-on-return", "a node that returns gets time to report on the tasks that it was starting",
-			core.Faults{Bug: planted.HurriesReturnedNode}).from(10),
 	},
 })

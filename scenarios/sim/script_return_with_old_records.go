@@ -25,7 +25,4 @@ var _ = register(Script{
 		p.add(at+15*time.Second, 1, "crash", 0)
 		p.add(at+23*time.Second+time.Duration(rng.Int64N(int64(4*time.Second))), 1, "boot", 0)
 	},
-	bugs: []Bug{
-		{Name: "trust-newcomer", Rule: "a node that is just back may have lost the tasks that its records name", Plant: trustNewcomers},
-	},
 })

@@ -18,8 +18,4 @@ var _ = register(Script{
 		p.addWrite(at+12*time.Second, rng.IntN(2), "submit", "data", 1)
 		p.addWrite(at+30*time.Second, rng.IntN(2), "spoil", "data", 0)
 	},
-	bugs: []Bug{
-		{Name: "back-by-most",
-			Rule: "a job with data goes back if all of its data is on live nodes, however many members are away", Plant: rollbackNeedsMajority},
-	},
 })

@@ -17,8 +17,4 @@ var _ = register(Script{
 		p.add(at+6500*time.Millisecond, alone, "isolate", 40*time.Second)
 		p.addWrite(at+18*time.Second, alone, "put", "web", 1)
 	},
-	bugs: []Bug{
-		{Name: "machine-rules", Rule: "what a person writes wins over what a coordinator writes at the same time",
-			Written: asUser, Seed: 3},
-	},
 })

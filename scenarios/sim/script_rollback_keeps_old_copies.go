@@ -15,7 +15,4 @@ var _ = register(Script{
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", 1+rng.IntN(3))
 		p.addWrite(at+15*time.Second, rng.IntN(p.Nodes), "spoil", "web", 0)
 	},
-	bugs: []Bug{
-		{Name: "good-moved", Rule: "after a failed update, a copy that still runs keeps its slot", Written: versionForgotten, Seed: 1},
-	},
 })

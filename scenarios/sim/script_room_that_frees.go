@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -32,11 +30,6 @@ var _ = register(Script{
 				s.violate("starved", "%s has no task, although room for each service has become free", st.Job)
 			}
 		},
-	},
-	bugs: []Bug{
-		plant("keep-no-room", "room that frees goes first to services without a running task", core.Faults{Bug: planted.KeepsNoRoom}),
-		plant("take-contested-room", "only a service's first task takes capacity that another service needs as urgently",
-			core.Faults{Bug: planted.HidesContestedRoom}).from(50),
 	},
 })
 

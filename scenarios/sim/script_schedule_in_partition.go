@@ -33,10 +33,6 @@ var _ = register(Script{
 	steps: map[string]func(*Sim, *host, Step){
 		"ahead": func(_ *Sim, h *host, _ Step) { h.skew = ahead },
 	},
-	bugs: []Bug{
-		{Name: "run-by-clock", Rule: "a run of a schedule is numbered by the time at which it was due", Written: runByClock},
-		{Name: "run-overrules", Rule: "what a person writes also counts for runs that are made at the same time", Written: followNobody},
-	},
 })
 
 // jobScheduled runs once a year, at firstRun of the clocks of the script.
@@ -78,17 +74,4 @@ func timed(r gossip.Record, change func(*record.Job)) gossip.Record {
 	change(&j)
 	r.Value, _ = json.Marshal(j) // it was JSON before
 	return r
-}
-
-// runByClock is a planted bug: it numbers a scheduled run by when it was made, not by when it was due.
-func runByClock(r, old gossip.Record) gossip.Record {
-	if r.Key == record.JobKey(jobScheduled) && old.Stamp.Major != 0 && r.Stamp.Major != old.Stamp.Major {
-		r.Stamp.Major = uint64(r.Time)
-	}
-	return r
-}
-
-// followNobody is a planted bug: a scheduled run forgets which write of a user it follows.
-func followNobody(r, _ gossip.Record) gossip.Record {
-	return timed(r, func(j *record.Job) { j.Timer.BasedOn = gossip.Stamp{} })
 }

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // This script has the run of a job come due while the only server, through which the homes meet, reboots. Each home then has a
@@ -23,9 +20,5 @@ var _ = register(Script{
 	},
 	steps: map[string]func(*Sim, *host, Step){
 		"ahead": func(_ *Sim, h *host, _ Step) { h.skew = ahead },
-	},
-	bugs: []Bug{
-		plant("run-in-each-home", "a scheduled run waits while members are cut off by the restart of their relay",
-			core.Faults{World: func(w *world.World) { w.Stale = nil }}),
 	},
 })

@@ -7,9 +7,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
-	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -50,11 +47,6 @@ var _ = register(Script{
 	},
 	steps: map[string]func(*Sim, *host, Step){
 		"snap": func(_ *Sim, h *host, _ Step) { h.engine.endNetworkOwners() },
-	},
-	bugs: []Bug{
-		plant("left-behind", "a task follows the one whose network it uses to another node",
-			core.Faults{World: func(w *world.World) { w.Job = nil }}).from(11),
-		plant("adrift", "a task starts again when the one whose network it uses does", core.Faults{Local: oneNetwork}),
 	},
 })
 
@@ -116,13 +108,5 @@ func sidecarSpec(j *api.Job) {
 	}
 	if j.Name == jobDataSidecar {
 		j.Volumes = []api.Volume{{Type: "bind", Source: "/srv/lodger", Target: "/data"}}
-	}
-}
-
-// oneNetwork is a planted bug that makes a node believe that all of its containers have the same network.
-func oneNetwork(l *reconcile.State) {
-	l.Containers = slices.Clone(l.Containers)
-	for i := range l.Containers {
-		l.Containers[i].Network = ""
 	}
 }

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script stops an agent for ten seconds. Either the agent announces that it will be back, or the job of its
@@ -25,11 +22,5 @@ var _ = register(Script{
 		for i := range p.Nodes {
 			p.add(at+16*time.Second, i, "boot", 0)
 		}
-	},
-	bugs: []Bug{
-		plant("freeze-replaced", "with \"freeze\", a slot waits for its owner",
-			core.Faults{World: noFreeze, Standing: func(st *bidding.SlotView) { st.OwnerUnreachable = false }}).from(1),
-		plant("no-failover-after", "an absent owner is waited for as long as its job says", core.Faults{World: noFailoverAfter}).from(2),
-		plant("no-bye", "a node that says that it will be back is waited for", core.Faults{World: noGrace}),
 	},
 })

@@ -4,9 +4,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -28,26 +25,11 @@ var _ = register(Script{
 		}
 	},
 	steps: map[string]func(*Sim, *host, Step){"keeporiginals": keepOriginals},
-	bugs: []Bug{
-		plant("spare-with-data", "only stateless tasks get a spare", core.Faults{Bug: planted.SparesAnyTask}).from(1),
-		plant("spare-wins", "a node that was only silent keeps its tasks", core.Faults{Bug: planted.YieldsToSpares}).from(1),
-		plant("won-back-as-new", "a task stays the original if its node wins the slot back in an auction",
-			core.Faults{Local: forgetWonBack}).from(309),
-	},
 })
 
 // keepOriginals tells the oracle that no node may stop the first attempts that run on h now.
 func keepOriginals(s *Sim, h *host, _ Step) {
 	for _, c := range h.engine.containers {
 		s.keeps[c.ID] = c.State == runtime.Running && c.Labels.Epoch == 1
-	}
-}
-
-// forgetWonBack is a planted bug: a node does not reclaim a slot that it has won back in an auction.
-func forgetWonBack(l *reconcile.State) {
-	for key, attempt := range l.Slots {
-		if attempt.Owner() == l.Self {
-			delete(l.Displaced, key)
-		}
 	}
 }

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -45,13 +43,6 @@ var _ = register(Script{
 			s.breakJob(h, st, misdirected)
 			s.sickenMisdirected()
 		},
-	},
-	bugs: []Bug{
-		plant("worker-overlaps", "a single worker stops before its successor starts", core.Faults{Bug: planted.OverlapsWorkers}),
-		plant("worker-fails-running", "a single worker that misses its start timeout exits before the rollback",
-			core.Faults{Bug: planted.FailsRunningWorkers}).from(33),
-		plant("worker-stranded", "a single worker whose move fails starts again on its old node",
-			core.Faults{Bug: planted.StrandsMovedWorkers}).from(3),
 	},
 })
 

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // In this script, the host with the newest data from an earlier cluster takes two seconds for each search. While the task waits for a user
@@ -31,9 +28,5 @@ var _ = register(Script{
 		"leavedata":  leaveData,
 		"deletedata": deleteData,
 		"delaybids":  func(_ *Sim, h *host, step Step) { h.bidDelay = step.For },
-	},
-	bugs: []Bug{
-		plant("slow-not-awaited", "the search for a volume waits for slow nodes", core.Faults{Bug: planted.SkipsSlowBidders}),
-		plant("late-means-no-data", "a timeout does not end the wait for a choice of data", core.Faults{Bug: planted.ForgetsFoundData}),
 	},
 })

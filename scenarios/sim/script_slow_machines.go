@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script submits a job while all machines, some of them, or only the coordinator's are slow. One node must
@@ -30,13 +28,5 @@ var _ = register(Script{
 			p.Steps = append(p.Steps, Step{At: at - time.Second, Do: "load", Host: i, Peer: -1, N: late, For: span()})
 		}
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", "web", p.Nodes+rng.IntN(3*p.Nodes))
-	},
-	bugs: []Bug{
-		{Name: "impatient", Rule: "a node that has bid is given time to answer an award", Impatient: true},
-		{Name: "no-doubts", Rule: "a node that was late itself pings others before it takes them for dead", NoDoubts: true, Seed: 1},
-		{Name: "drowsy-when-late", Rule: "a node that was late leaves its jobs to the others only if they may have acted",
-			Plant: pauseWhenLate, Seed: 42},
-		plant("hasty-heirs", "others ask a connected coordinator several times before they take over",
-			core.Faults{World: stepInAtOnce}).from(85),
 	},
 })

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -53,10 +51,5 @@ var _ = register(Script{
 				s.violate("restless", "%d tasks of %s have moved, and at most %d should", count, st.Job, st.N)
 			}
 		},
-	},
-	bugs: []Bug{
-		plant("move-without-gain", "each move that spreads a job adds a node or a zone", core.Faults{Bug: planted.MovesWithoutGain}),
-		plant("forget-failed-moves", "failed moves are repeated after growing pauses", core.Faults{Bug: planted.ForgetsFailedMoves}).from(2),
-		plant("move-in-minority", "automatic moves need a majority", core.Faults{Bug: planted.MovesInMinority}).from(4),
 	},
 })

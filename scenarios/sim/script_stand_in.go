@@ -4,8 +4,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -24,9 +22,6 @@ var _ = register(Script{
 		p.addWrite(at+10*time.Second, 0, "losefirst", "web", 1)
 	},
 	steps: map[string]func(*Sim, *host, Step){"losefirst": loseFirstTask},
-	bugs: []Bug{
-		plant("scale-down-at-once", "scaling down keeps a healthy task until the remaining ones are ready", core.Faults{Bug: planted.KeepsNoStandIn}),
-	},
 })
 
 // loseFirstTask crashes the host of a job's task 0, scales the job down, and checks that it is served.

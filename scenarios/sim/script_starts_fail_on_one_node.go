@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script makes every start fail on one node. That node always has the most free room, so it could win all
@@ -19,9 +16,5 @@ var _ = register(Script{
 		for i, name := range drawnNames[:2] {
 			p.addWrite(at+time.Duration(i+1)*time.Second, p.other(rng, bad), "submit", name, 2)
 		}
-	},
-	bugs: []Bug{
-		plant("no-exclusion", "a node where a task failed skips the next auctions of the job, and is less preferred in later ones",
-			core.Faults{Bidder: func(b *bidding.Bidder) { b.Excluded, b.RecentFailures = nil, 0 }}),
 	},
 })

@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script changes a job whose tasks stop before the next ones start, or drains one of its nodes. Only one
@@ -34,8 +32,5 @@ var _ = register(Script{
 			return
 		}
 		p.addWrite(at+10*time.Second, rng.IntN(p.Nodes), "put", jobStopFirst, n)
-	},
-	bugs: []Bug{
-		plant("forget-asked", "a task that a node was asked to stop counts as being replaced", core.Faults{World: forgetAsked}),
 	},
 })

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script runs tasks that end by themselves, and may restart the machine of one, or destroy it. Each task
@@ -20,14 +17,5 @@ var _ = register(Script{
 			p.add(at+time.Duration(rng.Int64N(int64(12*time.Second))), host, do, 0)
 			p.add(at+15*time.Second, host, "boot", 0)
 		}
-	},
-	bugs: []Bug{
-		plant("ended-again", "a service whose program has ended well does not start again",
-			core.Faults{World: forgetFinished, Standing: acceptFinished}),
-		plant("spare-repeats-work", "a task that finishes while its node is silent ends its spare",
-			core.Faults{Local: yieldFinished}).from(40007),
-		plant("always-again", "nor does its node start it again", core.Faults{Local: alwaysAgain}),
-		plant("missed-exit", "a job at rest is reconciled as soon as its containers change",
-			core.Faults{Bug: planted.MissesContainerChanges}),
 	},
 })

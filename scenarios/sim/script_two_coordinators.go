@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script makes all other nodes take a job's coordinator for dead, and submits the job. Then the coordinator
@@ -20,11 +17,5 @@ var _ = register(Script{
 		for i := range p.Nodes {
 			p.add(heard, i, "lag", 4*time.Second)
 		}
-	},
-	bugs: []Bug{
-		plant("no-rivals", "if two nodes award a slot that must not run twice, only one succeeds",
-			core.Faults{Standing: func(st *bidding.SlotView) { st.Rival = "" }}).from(2),
-		plant("taken-untold", "a bid says if the node already has a slot that must not run twice",
-			core.Faults{Bidder: func(b *bidding.Bidder) { b.Taken = nil }}).from(2),
 	},
 })

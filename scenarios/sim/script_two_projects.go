@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script has a project join the queue behind the backlog of another.
@@ -18,7 +15,4 @@ var _ = register(Script{
 		p.Steps = append(p.Steps, Step{At: at + 12*time.Second, Do: "shared", Peer: -1, Job: jobProject})
 	},
 	steps: map[string]func(*Sim, *host, Step){"shared": wantOvertakenRarely},
-	bugs: []Bug{
-		plant("share-nothing", "projects share the capacity for batch work", core.Faults{Bug: planted.SharesNoBatchCapacity}),
-	},
 })

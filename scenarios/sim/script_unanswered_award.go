@@ -21,7 +21,4 @@ var _ = register(Script{
 		p.add(at+1900*time.Millisecond, 0, "cutacceptor", 12*time.Second)
 		p.addWrite(at+2*time.Second, p.other(rng, only), "submit", drawnNames[rng.IntN(len(drawnNames))], 1)
 	},
-	bugs: []Bug{
-		{Name: "forget-unanswered", Rule: "the next award has a higher epoch than those without an answer", ForgetUnanswered: true},
-	},
 })

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
 )
 
 // This script updates a job to a version that crashes, so that the old instances go on, and makes these unhealthy. Each must soon work
@@ -34,11 +31,5 @@ var _ = register(Script{
 				h.engine.sick[c.ID] = true
 			}
 		},
-	},
-	bugs: []Bug{
-		plant("never-cured", "an unhealthy copy that serves a slot since an update has failed is restarted",
-			core.Faults{Actions: keepUnhealthy}),
-		plant("healthy-too-late", "so is an old instance that became healthy only after the update began",
-			core.Faults{Local: func(l *reconcile.State) { l.SeenHealthy = nil }}).from(2),
 	},
 })

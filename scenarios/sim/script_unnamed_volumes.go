@@ -2,13 +2,8 @@ package sim
 
 import (
 	"math/rand/v2"
-	"slices"
 	"time"
 
-	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -26,11 +21,6 @@ var _ = register(Script{
 			}
 		}
 	},
-	bugs: []Bug{
-		{Name: "unkept", Rule: "a task starts where the one before it has left data in unnamed volumes", HideAnonymous: true},
-		plant("kept-beside", "a task takes over unnamed volumes only when the one before it has ended",
-			core.Faults{Local: startsBeside, Standing: besideAnyway}),
-	},
 })
 
 // jobAnonymous is a job whose image has data in an anonymous volume.
@@ -38,24 +28,8 @@ const jobAnonymous = "jar"
 
 // anonymousVolumes returns the paths at which a task has anonymous volumes.
 func (s *Sim) anonymousVolumes(spec runtime.Spec) []string {
-	if spec.Labels.Job != jobAnonymous || !spec.Keep || s.bug.HideAnonymous {
+	if spec.Labels.Job != jobAnonymous || !spec.Keep {
 		return nil
 	}
 	return []string{"/jar"}
-}
-
-// startsBeside is a planted bug: a node starts a task beside the old instance whose anonymous volumes it inherits.
-func startsBeside(l *reconcile.State) {
-	l.Containers = slices.Clone(l.Containers)
-	for i := range l.Containers {
-		l.Containers[i].Kept = nil
-	}
-	neverStopFirst(l)
-}
-
-// besideAnyway is a planted bug: a node accepts a task that would run beside the old instance whose anonymous volumes it inherits.
-func besideAnyway(st *bidding.SlotView) {
-	if st.Job.Name == jobAnonymous {
-		st.Job.Update.Order = api.StartFirst
-	}
 }

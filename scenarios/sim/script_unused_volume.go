@@ -24,7 +24,4 @@ var _ = register(Script{
 			p.add(at+3*time.Second, bad, "upgrade", time.Second)
 		}
 	},
-	bugs: []Bug{
-		{Name: "bound-unused", Rule: "a volume that no task has used holds no task to its node", Written: asUsed},
-	},
 })

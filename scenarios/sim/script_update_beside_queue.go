@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script updates a service while a backlog of short batch tasks fills the cluster. The new task needs the places of two
@@ -19,9 +16,5 @@ var _ = register(Script{
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobMail, 1)
 		p.addWrite(at+time.Second, rng.IntN(p.Nodes), "submit", jobLate, 50*p.Nodes)
 		p.addWrite(at+7*time.Second, rng.IntN(p.Nodes), "put", jobMail, 1)
-	},
-	bugs: []Bug{
-		plant("replacement-not-queued", "an update gets capacity before waiting batch tasks do",
-			core.Faults{Bug: planted.QueuesNoReplacement}).from(1),
 	},
 })

@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script updates jobs after a node has become reachable only by gossip, for good. That node has no tasks, but may
@@ -27,8 +25,5 @@ var _ = register(Script{
 			p.addWrite(at+5*time.Second, 1, "submit", job, 1)
 			p.Rest = append(p.Rest, Step{At: chaosEnds + 5*time.Second, Do: "put", Host: 1, Peer: -1, Job: job, N: 1})
 		}
-	},
-	bugs: []Bug{
-		plant("wait-for-mute", "a coordinator that only gossip reaches does not hold up updates for ever", core.Faults{World: nobodyMute}),
 	},
 })

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script fills the cluster with a job, and changes the job while no node can fetch images. No old instance may stop before the new
@@ -20,9 +17,5 @@ var _ = register(Script{
 			p.add(at+7*time.Second, i, "barren", 20*time.Second)
 		}
 		p.addWrite(at+8*time.Second, rng.IntN(p.Nodes), "put", "web", 5*p.Nodes)
-	},
-	bugs: []Bug{
-		plant("unfetched", "a copy is stopped only when the image of the next one was fetched",
-			core.Faults{Standing: func(st *bidding.SlotView) { st.NotPrepared = nil }}),
 	},
 })

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script runs a task whose volume has replicas, while nodes fail, drain or are cut off, and the job wants more or fewer replicas.
@@ -39,14 +36,5 @@ var _ = register(Script{
 			p.addWrite(at, rng.IntN(p.Nodes), "remove", jobReplicated, 0)
 			p.addWrite(at+3*time.Second, rng.IntN(p.Nodes), "removevolumes", jobReplicated, 0)
 		}
-	},
-	bugs: []Bug{
-		plant("copy-anyway", "a node takes a copy of a volume only if the table says that it is to have one",
-			core.Faults{Bug: planted.AcceptsAnyReplica}).from(8),
-		{Name: "copies-used", Rule: "no task starts on a copy that is kept for the case that its volume is lost",
-			Written: replicasAsPrimaries},
-		{Name: "copies-stay", Rule: "copies that no job wants any more are deleted", Written: replicasStay},
-		plant("copies-dropped", "a copy is deleted only if a person asks for that", core.Faults{Bug: planted.DropsReplicas}).from(7),
-		{Name: "copied-once", Rule: "copies are brought up to date again and again", Plant: stopsReplicating},
 	},
 })

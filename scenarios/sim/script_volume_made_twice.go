@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script cuts off a node, or not, and then submits two jobs on two nodes that share a volume which nobody has made yet. In the
@@ -22,9 +20,5 @@ var _ = register(Script{
 		}
 		p.addWrite(at, one, "submit", "vault", 1+rng.IntN(2))
 		p.addWrite(at+later, p.other(rng, one), "submit", "annex", 1+rng.IntN(3))
-	},
-	bugs: []Bug{
-		plant("many-copies", "if there are several copies of a named volume, all tasks use the oldest",
-			core.Faults{World: leaveSplitVolumes}).from(4),
 	},
 })

@@ -3,9 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // This script moves tasks with volumes from host to host, as users do and by draining, while agents end, hosts
@@ -45,11 +42,5 @@ var _ = register(Script{
 				p.add(soon, to, "isolate", 3*time.Second)
 			}
 		}
-	},
-	bugs: []Bug{
-		plant("carried-running", "a task stops before the last difference of its volumes is copied to another node",
-			core.Faults{Bug: planted.MigratesRunning}),
-		plant("carried-half", "another node uses the volumes of a task only when it has all of their data",
-			core.Faults{Bug: planted.MigratesHalf}).from(6),
 	},
 })

@@ -21,7 +21,4 @@ var _ = register(Script{
 		p.addWrite(at+12*time.Second+time.Duration(rng.Int64N(int64(8*time.Second))), rng.IntN(alone), "removevolumes", "vault", 0)
 		p.addWrite(at+32*time.Second, rng.IntN(p.Nodes), "put", "vault", 1+rng.IntN(2))
 	},
-	bugs: []Bug{
-		{Name: "removal-wins", Rule: "a job wins over a removal of its volume that did not know of the job", Written: asNeedless, Seed: 4},
-	},
 })

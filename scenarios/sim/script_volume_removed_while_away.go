@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script stops the only node that takes tasks, which has the volumes of a job, and removes the job, the
@@ -34,10 +32,5 @@ var _ = register(Script{
 		p.addWrite(at+9*time.Second, by, "removevolumes", "vault", 0)
 		p.Steps = append(p.Steps, Step{At: at + 22*time.Second, Do: "forget", Host: by, Peer: away})
 		p.add(at+36*time.Second, away, "boot", 0)
-	},
-	bugs: []Bug{
-		{Name: "volumes-revived", Rule: "a node that was away does not bring removed volumes back", ForgetVolumes: true, Seed: 1},
-		{Name: "secrets-revived", Rule: "a node that was away does not bring removed secrets back", ForgetSecrets: true, Seed: 1},
-		plant("old-secret", "a job gets the new value of its secret", core.Faults{Actions: neverFollow}),
 	},
 })

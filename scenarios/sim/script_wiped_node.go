@@ -3,8 +3,6 @@ package sim
 import (
 	"math/rand/v2"
 	"time"
-
-	"github.com/exitae337/orchestergo/peer/core"
 )
 
 // This script wipes the data directory of a node. The host comes back as a new node, on which the containers of
@@ -24,12 +22,5 @@ var _ = register(Script{
 		for i := range p.Nodes {
 			p.add(at+5*time.Second, i, "boot", 0)
 		}
-	},
-	bugs: []Bug{
-		plant("freeze-for-ever", "with \"freeze\", a slot is free once its node was removed from the cluster",
-			core.Faults{World: nobodyLeaves}),
-		{Name: "no-reaping", Rule: "after a wipe, the containers of the old node are ended", NoReap: true},
-		{Name: "reap-below", Rule: "after a wipe, an old container ends if another node has its slot, whatever the epochs are",
-			ReapBelow: true, Seed: 1},
 	},
 })

@@ -25,9 +25,4 @@ var _ = register(Script{
 			p.addWrite(at+time.Duration(12+i)*time.Second, alone, "scale", "web", 1+i)
 		}
 	},
-	bugs: []Bug{
-		{Name: "by-generation", Rule: "a task is up to date if it was made from the same template, whatever the generation",
-			Written: hashOfGeneration, Seed: 4},
-		{Name: "remove-loses", Rule: "a removal wins over a write made at the same time", Written: plainRemoval, Seed: 1},
-	},
 })

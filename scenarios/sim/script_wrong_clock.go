@@ -2,14 +2,9 @@ package sim
 
 import (
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
-	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // This script starts the coordinator of a job with a schedule with a wrong clock, before the run is due. Among three nodes or
@@ -61,13 +56,6 @@ var _ = register(Script{
 			}
 		},
 	},
-	bugs: []Bug{
-		plant("own-clock", "a node begins no run while a majority finds its clock wrong",
-			core.Faults{World: overlookClock(world.ClockWrong)}),
-		plant("no-stand-in", "the next rank begins a run that the coordinator does not",
-			core.Faults{World: overlookClock(world.ClockRight)}).from(4),
-		plant("future-counts", "a last run in the future does not count", core.Faults{Actions: noReset}),
-	},
 })
 
 // bootWith starts the agent again, with a clock that is off by skew.
@@ -89,18 +77,4 @@ func (a *agent) compareClocks() {
 		}
 	}
 	a.core.Clock.SetComparison(others, a.now())
-}
-
-// overlookClock is a planted bug that makes a node overlook that its clock is in that state.
-func overlookClock(overlooked world.ClockState) func(*world.World) {
-	return func(w *world.World) {
-		if w.Clock == overlooked {
-			w.Clock = world.ClockUnconfirmed
-		}
-	}
-}
-
-// noReset is a planted bug: a node leaves the timers of scheduled jobs as they are when its clock is set right.
-func noReset(actions []action.Action, _ *reconcile.State) []action.Action {
-	return slices.DeleteFunc(actions, func(a action.Action) bool { _, is := a.(action.ResetTimer); return is })
 }

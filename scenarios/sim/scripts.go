@@ -19,7 +19,6 @@ type Script struct {
 	// the number of nodes, the noise and the retention.
 	write func(p *Plan, rng *rand.Rand, at time.Duration)
 	steps map[string]func(*Sim, *host, Step) // kinds of steps that only this script has, by Step.Do
-	bugs  []Bug                              // the planted bugs that some of its runs catch
 	share int                                // how many runs it has in each round of a sweep; 0 means 1
 }
 

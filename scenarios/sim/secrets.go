@@ -2,12 +2,9 @@ package sim
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
@@ -45,11 +42,6 @@ func outdated(agents []*agent) string {
 		}
 	}
 	return ""
-}
-
-// neverFollow is a planted bug that makes a coordinator leave a job with an earlier value of a secret.
-func neverFollow(actions []action.Action, _ *reconcile.State) []action.Action {
-	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.FollowSecrets); return ok })
 }
 
 // pinFile returns the secret files of the job "keeper".

@@ -6,10 +6,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
-	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -77,11 +74,7 @@ func (s *Sim) openPorts(checked time.Duration) {
 
 // servicesAt returns the services as the mesh of a host knows them.
 func (s *Sim) servicesAt(h *host) []api.NamedService {
-	w := h.agent.core.World(h.agent.now())
-	if s.bug.MeshWorld != nil {
-		s.bug.MeshWorld(w)
-	}
-	return status.Services(w)
+	return status.Services(h.agent.core.World(h.agent.now()))
 }
 
 // connect has a host connect to each task that takes connections to port 80, as far as the host knows.
@@ -112,32 +105,4 @@ func (s *Sim) answers(t api.ServiceTask) bool {
 	}
 	c := h.engine.find(local.ID)
 	return c != nil && c.State == runtime.Running && slices.Contains(c.Listens, 80) && !h.engine.ending[c.ID]
-}
-
-// forgetPublished is a planted bug: a node forgets on which published ports old instances answer.
-func forgetPublished(l *reconcile.State) {
-	for k, a := range l.Slots {
-		c := *a
-		c.RequiredPorts = ""
-		l.Slots[k] = &c
-	}
-}
-
-// endAtOnce is a planted bug: a node stops tasks before other nodes have heard that they take no more connections.
-func endAtOnce(l *reconcile.State) { l.StopDelay = 0 }
-
-// onlyHealthy is a planted bug that makes a node believe that all its tasks have been healthy before.
-func onlyHealthy(w *world.World) {
-	slotsAs(w, func(a *record.Assignment) { a.HealthyAt = epoch })
-}
-
-// forgetPorts is a planted bug: a node forgets on which ports the old instances of its slots listen.
-func forgetPorts(l *reconcile.State) {
-	for k, a := range l.Slots {
-		if a.OldInstance != nil {
-			c, e := *a, *a.OldInstance
-			e.OpenPorts, c.OldInstance = "", &e
-			l.Slots[k] = &c
-		}
-	}
 }

@@ -8,7 +8,7 @@ import "slices"
 // Shrink keeps the steps that a check depends on, because a correct cluster would fail without them
 // too. A check that is a step expects the outcome of all steps before it, so its plan stays
 // whole. Other checks may rely on any scripted step, such as one that repairs a job.
-func Shrink(r Result, bug Bug, tries int) Result {
+func Shrink(r Result, tries int) Result {
 	if r.foundByStep {
 		return r
 	}
@@ -23,7 +23,7 @@ func Shrink(r Result, bug Bug, tries int) Result {
 
 			tries--
 			p.Steps = slices.Delete(slices.Clone(p.Steps), at, at+size)
-			smaller := Run(p, bug, nil)
+			smaller := Run(p, nil)
 			sameRule := smaller.Violation != nil && smaller.Violation.Rule == r.Violation.Rule
 			if sameRule && !smaller.foundByStep {
 				r = smaller

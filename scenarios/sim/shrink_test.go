@@ -1,25 +1,55 @@
-package sim_test
+package sim
 
 import (
+	"math/rand/v2"
 	"slices"
 	"testing"
-
-	"github.com/exitae337/orchestergo/scenarios/sim"
+	"time"
 )
 
-// A shrunk plan has to fail because of the bug, and not because a check has lost its setup.
-func TestShrinkKeepsWhatChecksDependOn(t *testing.T) {
-	t.Parallel()
-	bugs := sim.Bugs()
-	for _, name := range []string{"keep-no-room", "reserve-no-node"} {
-		bug := bugs[slices.IndexFunc(bugs, func(b sim.Bug) bool { return b.Name == name })]
-		small := sim.Shrink(missed(t, bug), bug, 200)
+// overpromising returns a plan that fails on a correct cluster: it promises one instance of a service whose node is then cut off.
+func overpromising(extra ...string) Plan {
+	script := Script{
+		Name: "overpromising",
+		write: func(p *Plan, _ *rand.Rand, at time.Duration) {
+			p.Nodes = 3
+			p.noise = noise{}
+			p.promises = promises{noCrashes: true, oneInstance: true}
+			p.addWrite(at, 0, "submit", jobWorker, 1)
+			for _, do := range extra {
+				p.add(at+time.Second, 1, do, 0)
+			}
+			p.addOf(at+8*time.Second, "owner", jobWorker, "isolate", 40*time.Second)
+		},
+		steps: map[string]func(*Sim, *host, Step){
+			"prepare": func(*Sim, *host, Step) {},
+			"check":   func(s *Sim, _ *host, _ Step) { s.violate("check", "as scripted") },
+		},
+	}
+	return script.Plan(0)
+}
 
-		if got := sim.Run(small.Plan, bug, nil).Violation; got == nil {
-			t.Errorf("with %s, the steps %v: got no violation, want %v", name, small.Plan.Steps, small.Violation)
-		}
-		if got := sim.Run(small.Plan, sim.Bug{}, nil).Violation; got != nil {
-			t.Errorf("without %s, the steps %v: got %v, want no violation", name, small.Plan.Steps, got)
-		}
+func TestShrink(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct{ extra, want []string }{
+		"needless steps go":              {[]string{"zone eu", "zone us"}, []string{"submit", "isolate"}},
+		"a step of the script stays":     {[]string{"zone eu", "prepare"}, []string{"submit", "prepare", "isolate"}},
+		"a failed check keeps all steps": {[]string{"zone eu", "check"}, []string{"submit", "zone eu", "check", "isolate"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			failed := Run(overpromising(tt.extra...), nil)
+			if failed.Violation == nil {
+				t.Fatal("got no violation, want one")
+			}
+
+			small := Shrink(failed, 200)
+			var got []string
+			for _, step := range small.Plan.Steps {
+				got = append(got, step.Do)
+			}
+			if !slices.Equal(got, tt.want) || small.Violation.Rule != failed.Violation.Rule {
+				t.Errorf("got the steps %q with %v, want %q with %v", got, small.Violation, tt.want, failed.Violation)
+			}
+		})
 	}
 }

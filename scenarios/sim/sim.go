@@ -23,7 +23,6 @@ const detection = 5 * time.Second
 type Sim struct {
 	queue
 	rng       *rand.Rand
-	bug       Bug
 	hosts     []*host
 	byID      map[api.NodeID]*host
 	retired   []api.NodeID         // node IDs that wiped hosts had
@@ -60,9 +59,9 @@ type noise struct {
 	delay             time.Duration // the longest extra delay of a late message
 }
 
-func newSim(p Plan, bug Bug) *Sim {
+func newSim(p Plan) *Sim {
 	s := &Sim{
-		rng: rand.New(rand.NewPCG(p.Seed, 0)), bug: bug, byID: map[api.NodeID]*host{}, cut: map[[2]int]linkFault{},
+		rng: rand.New(rand.NewPCG(p.Seed, 0)), byID: map[api.NodeID]*host{}, cut: map[[2]int]linkFault{},
 		natConns: map[[2]int]*natConn{}, noise: p.noise, retention: p.retention, plan: p, oracle: newOracle(),
 	}
 	for i := range p.Nodes {

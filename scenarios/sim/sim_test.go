@@ -17,40 +17,11 @@ func mixes() []sim.Script {
 // keeps runs a plan, and checks that it keeps the promises.
 func keeps(t *testing.T, p sim.Plan) sim.Result {
 	t.Helper()
-	r := sim.Run(p, sim.Bug{}, nil)
+	r := sim.Run(p, nil)
 	if r.Violation != nil {
-		t.Errorf("%s: %v (%s)", p, r.Violation, p.Command(sim.Bug{}))
+		t.Errorf("%s: %v (%s)", p, r.Violation, p.Command())
 	}
 	return r
-}
-
-// These seeds reach states that the first seeds of their scripts do not.
-func TestRareSeeds(t *testing.T) {
-	t.Parallel()
-	for name, seeds := range map[string][]uint64{
-		"all-kinds-of-jobs":             {57000019},
-		"all-tables-lost":               {1000005},
-		"connections-during-update":     {1000017, 1000027, 1000069},
-		"late-gossip":                   {2005},
-		"partition-heals":               {2200013},
-		"placement-constraints":         {4000021},
-		"power-cut":                     {31000021},
-		"random-faults":                 {200980, 2100656, 31000554},
-		"random-lasting-faults":         {301, 29130, 203357, 203503, 1000817, 31000340},
-		"room-that-frees":               {50, 200861},
-		"shared-network":                {9000000},
-		"short-stalls":                  {4000019, 4000039},
-		"tasks-that-finish":             {13007, 17006},
-		"unhealthy-after-failed-update": {29003},
-	} {
-		script, ok := sim.Lookup(name)
-		if !ok {
-			t.Fatalf("there is no script %s", name)
-		}
-		for _, seed := range seeds {
-			keeps(t, script.Plan(seed))
-		}
-	}
 }
 
 // TestPromises checks the promises in a few random mixes. "make sim" does more of them.
@@ -79,7 +50,7 @@ func TestSameSeedSameRun(t *testing.T) {
 		}
 		var lines [2][]string
 		for i := range lines {
-			sim.Run(s.Plan(uint64(seed)), sim.Bug{}, func(line string) { lines[i] = append(lines[i], line) })
+			sim.Run(s.Plan(uint64(seed)), func(line string) { lines[i] = append(lines[i], line) })
 		}
 		for i, line := range lines[0] {
 			if i >= len(lines[1]) || lines[1][i] != line {
@@ -92,46 +63,7 @@ func TestSameSeedSameRun(t *testing.T) {
 	}
 }
 
-// missed returns the first run of a bug's script, from its seed on, that breaks a promise because of the bug.
-func missed(t *testing.T, bug sim.Bug) sim.Result {
-	t.Helper()
-	const seeds = 2000
-	for seed := bug.Seed; seed < bug.Seed+seeds; seed++ {
-		if r := sim.Run(bug.Script.Plan(seed), bug, nil); r.Violation != nil {
-			return r
-		}
-	}
-	t.Fatalf("no promise was broken in %d runs of %s without the rule that %s", seeds, bug.Script.Name, bug.Rule)
-	return sim.Result{}
-}
-
-// TestBugsAreCaught checks that a run fails without each rule of the design, and that the same plan
-// succeeds with the rule.
-func TestBugsAreCaught(t *testing.T) {
-	t.Parallel()
-	for _, bug := range sim.Bugs() {
-		t.Run(bug.Name, func(t *testing.T) {
-			t.Parallel()
-			r := missed(t, bug)
-			t.Logf("%s, after %d runs in vain: %v", r.Plan, r.Plan.Seed-bug.Seed, r.Violation)
-			keeps(t, r.Plan)
-		})
-	}
-}
-
-// TestShrink checks that Shrink finds fewer steps that break the same promise.
-func TestShrink(t *testing.T) {
-	t.Parallel()
-	bugs := sim.Bugs()
-	bug := bugs[slices.IndexFunc(bugs, func(b sim.Bug) bool { return b.Name == "break-before-make" })]
-	r := missed(t, bug)
-	small := sim.Shrink(r, bug, 200)
-	if got, was := len(small.Plan.Steps), len(r.Plan.Steps); got >= was || small.Violation.Rule != r.Violation.Rule {
-		t.Errorf("%s: %d of %d steps are left, and instead of %v they cause %v", r.Plan, got, was, r.Violation, small.Violation)
-	}
-}
-
-// TestScripts checks that each script is in the file of its name, and that a run of it keeps the promises.
+// TestScripts checks that each script is in the file of its name, and that its runs keep the promises.
 func TestScripts(t *testing.T) {
 	t.Parallel()
 	for _, s := range sim.Scripts() {
@@ -140,7 +72,10 @@ func TestScripts(t *testing.T) {
 			if _, err := os.Stat("script_" + strings.ReplaceAll(s.Name, "-", "_") + ".go"); err != nil {
 				t.Error(err)
 			}
-			keeps(t, s.Plan(5000)) // far from the seeds that the bugs have run
+			keeps(t, s.Plan(5000))
+			for _, seed := range tellingSeeds[s.Name] {
+				keeps(t, s.Plan(seed))
+			}
 		})
 	}
 }

@@ -6,8 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip/members"
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // A slow machine is busy with other work, and lets its agent run only for short moments between stalls.
@@ -64,9 +62,6 @@ func (a *agent) comesLate(by time.Duration) {
 
 // spares reports whether a member that gossip calls dead still counts as alive, because this agent has stalled itself.
 func (a *agent) spares(m *members.Member) bool {
-	if a.sim.bug.NoDoubts {
-		return false
-	}
 	spared, round := a.doubts.Failed(m.Boot, lateFrom)
 	if round != 0 {
 		a.pingUntilSilent(api.NodeID(m.ID), m.Boot, round)
@@ -102,27 +97,4 @@ func (h *host) heard() time.Duration {
 // drawLate draws by how many milliseconds a slow machine delays its agent at most.
 func drawLate(rng *rand.Rand, most time.Duration) int {
 	return 100 + rng.IntN(int(most.Milliseconds())-100)
-}
-
-// pauseWhenLate is a planted bug: after any stall, a node leaves its jobs to the others for two seconds, as if it had just started.
-func pauseWhenLate(*core.Core) core.Faults {
-	var ticked, woke time.Time
-	return core.Faults{World: func(w *world.World) {
-		if w.Now.Sub(ticked) > 1500*time.Millisecond && w.Now.Sub(woke) > 4*time.Second {
-			woke = w.Now
-		}
-		ticked = w.Now
-		nodesAs(w, func(n *world.Node) {
-			n.JustStarted = n.JustStarted || n.ID == w.Self && w.Now.Sub(woke) < 2*time.Second
-		})
-	}}
-}
-
-// stepInAtOnce is a planted bug: a node steps in for a coordinator that has failed to answer once.
-func stepInAtOnce(w *world.World) {
-	for _, m := range w.Memory {
-		if m.Vacancy != nil && m.Vacancy.StepIn {
-			m.Vacancy.StepInSince = w.Now.Add(-time.Hour)
-		}
-	}
 }

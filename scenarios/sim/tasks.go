@@ -6,8 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/runtime"
 )
 
 // This file has what an agent does with the containers on its host, in place of a real node's drivers.
@@ -47,22 +45,10 @@ func (a *agent) prepare(aw bidding.Award, job gossip.Record, then func()) {
 
 // reap ends the containers of the nodes that this host was before it was wiped.
 func (a *agent) reap() {
-	if a.sim.bug.NoReap {
-		return
-	}
 	for _, c := range slices.Clone(a.host.engine.containers) {
-		if a.sim.bug.ReapBelow && a.atLeast(c) {
-			continue
-		}
 		if c.Labels.Node != a.id && a.core.WhyLeftover(*c, a.now()) != nil {
 			a.host.engine.exit(c.ID, exitKilled)
 			a.host.engine.remove(c.ID)
 		}
 	}
-}
-
-// atLeast reports whether the epoch of a container is not below that of its slot's record.
-func (a *agent) atLeast(c *runtime.Container) bool {
-	rec := a.core.Table.Slot(record.SlotKey{Job: c.Labels.Job, Incarnation: c.Labels.Incarnation, Slot: c.Labels.Slot})
-	return rec != nil && c.Labels.Epoch >= rec.Epoch()
 }

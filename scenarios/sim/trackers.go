@@ -26,8 +26,7 @@ type trackers struct {
 // checkTrackers compares the services, projects and alerts that follow from the changed jobs with
 // those that follow from all jobs.
 func (a *agent) checkTrackers() {
-	// A planted bug may falsify the world, and must be caught by the check of its own rule.
-	if a.sim.bug.Name != "" || a.sim.plan.Seed%trackedSeeds != 0 {
+	if a.sim.plan.Seed%trackedSeeds != 0 {
 		return
 	}
 

@@ -7,12 +7,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
-	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/change"
-	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -73,38 +69,6 @@ func (s *Sim) checkUnavailable(c *runtime.Container) {
 	}
 }
 
-// forgetAsked is a planted bug that makes a coordinator forget which tasks it has asked nodes to stop.
-func forgetAsked(w *world.World) {
-	for _, m := range w.Memory {
-		m.Release = world.ReleaseRequest{}
-	}
-}
-
-// rollbackNeedsMajority is a planted bug: a coordinator that sees fewer than half of the members rolls no job back.
-func rollbackNeedsMajority(*core.Core) core.Faults {
-	few := false
-	return core.Faults{
-		World: func(w *world.World) {
-			up, all := 0, 0
-			for _, n := range w.Nodes {
-				if n.IsMember() {
-					all++
-					if n.Up() {
-						up++
-					}
-				}
-			}
-			few = 2*up < all
-		},
-		Actions: func(actions []action.Action, l *reconcile.State) []action.Action {
-			if few {
-				return neverRollBack(actions, l)
-			}
-			return actions
-		},
-	}
-}
-
 // lostUserWrite names a job that is not as a user has written it last, or that still has a version that crashes.
 func (s *Sim) lostUserWrite(t *gossip.Table) string {
 	for _, key := range sortedKeys(s.wrote) {
@@ -123,37 +87,6 @@ func (s *Sim) lostUserWrite(t *gossip.Table) string {
 	return ""
 }
 
-// neverRollBack is a planted bug: a coordinator leaves a job in a version that fails.
-func neverRollBack(actions []action.Action, _ *reconcile.State) []action.Action {
-	return slices.DeleteFunc(actions, func(a action.Action) bool { _, ok := a.(action.RollBack); return ok })
-}
-
-// justBefore is a planted bug that makes a node keep only the version of a job before the present one, whether it worked or not.
-func justBefore(r, old gossip.Record) gossip.Record {
-	if !isJob(r) || r.Removed || old.Removed || old.Stamp.Major != r.Stamp.Major {
-		return r
-	}
-	j, err := record.DecodeJob(r, time.LoadLocation)
-	last, fault := record.DecodeJob(old, time.LoadLocation)
-	if err != nil || fault != nil || j.Version() != last.Version()+1 {
-		return r
-	}
-	j.Previous = last.PublicSpec()
-	if changed, err := j.Record(time.UnixMilli(r.Time)); err == nil {
-		return changed
-	}
-	return r
-}
-
-// forgetStopped is a planted bug that makes a coordinator forget which tasks worked before they stopped for the next ones.
-func forgetStopped(w *world.World) {
-	slotsAs(w, func(a *record.Assignment) {
-		if a.Key.Job == jobStopFirst {
-			a.ReplacedHash = ""
-		}
-	})
-}
-
 // checkCurrentStays checks that an instance which was stopped did not run the version that its job wants.
 func (s *Sim) checkCurrentStays(c *runtime.Container) {
 	if !s.plan.currentStays || c.ExitCode != exitStopped || s.unwanted[c.ID] || s.spared[slotOf(c.Labels)] {
@@ -165,23 +98,4 @@ func (s *Sim) checkCurrentStays(c *runtime.Container) {
 		}
 	}
 	s.violate("needless", "%s was stopped, although it ran as its job wants it", c.Labels.Task())
-}
-
-// versionForgotten is a planted bug: a node forgets which version an old instance runs that still serves a slot.
-func versionForgotten(r, _ gossip.Record) gossip.Record {
-	a, err := record.DecodeAssignment(r)
-	if err != nil || a.OldInstance == nil {
-		return r
-	}
-	a.OldInstance.Hash = ""
-	if changed, err := a.Record(time.UnixMilli(r.Time)); err == nil {
-		return changed
-	}
-	return r
-}
-
-// asUser is a planted bug: what a coordinator writes gets the stamp of a user's write.
-func asUser(r, _ gossip.Record) gossip.Record {
-	r.Stamp.Writer = strings.TrimPrefix(r.Stamp.Writer, "-")
-	return r
 }

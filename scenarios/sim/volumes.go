@@ -11,7 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -48,7 +47,7 @@ func (e *engine) makeVolume(v api.Volume, made int64) runtime.Volume {
 
 // lostVolumes returns those of the names that the engine has no volume of.
 func (e *engine) lostVolumes(names []string) []string {
-	return slices.DeleteFunc(names, func(name string) bool { _, ok := e.volumes[name]; return ok || e.host.sim.bug.EmptyVolumes })
+	return slices.DeleteFunc(names, func(name string) bool { _, ok := e.volumes[name]; return ok })
 }
 
 // lostVolumes returns the volumes that the awarded slots need, and that the engine has lost.
@@ -161,15 +160,6 @@ func (s *Sim) lostVolume(name string) bool {
 	return ok && !slices.ContainsFunc(s.hosts, func(h *host) bool { return h.engine.volumes[name].data == data })
 }
 
-// volumesMade is a planted bug that makes a coordinator believe that volumes are there as soon as a node is to make them.
-func volumesMade(w *world.World) {
-	slotsAs(w, func(a *record.Assignment) {
-		if a.Key.Job == "vault" && a.State == api.Accepted {
-			a.State = api.Running
-		}
-	})
-}
-
 // splitVolume names tasks that share a volume by name but run on different engines, or returns "".
 func (s *Sim) splitVolume(agents []*agent) string {
 	var first *runtime.Container
@@ -188,17 +178,6 @@ func (s *Sim) splitVolume(agents []*agent) string {
 	return ""
 }
 
-// leaveSplitVolumes is a planted bug: a node leaves tasks where they are if their volume has records on several engines.
-func leaveSplitVolumes(w *world.World) {
-	all := w.Volumes
-	w.Volumes = func(name string) []*record.Volume {
-		if records := all(name); len(records) == 1 {
-			return records
-		}
-		return nil
-	}
-}
-
 // hold puts a record that says where data are into the table, and calls done when enough disks have
 // it, or after a while.
 func (a *agent) hold(r gossip.Record, done func()) {
@@ -215,7 +194,6 @@ func (a *agent) hold(r gossip.Record, done func()) {
 			end()
 		}
 	}
-	r = a.written(r)
 	if !a.put(func() { count(a.host) }, r) {
 		end()
 		return

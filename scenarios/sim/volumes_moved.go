@@ -1,34 +1,16 @@
 package sim
 
 import (
-	"bytes"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 )
 
 // abandoned says which data of a volume no task may find any more, since a user has given them up: those made until
 // then, except the last ones, which their own node may still go on with.
 type abandoned struct{ made, last int }
-
-// asUsed is a planted bug that makes a node record its data as if a task had used them already.
-func asUsed(r, _ gossip.Record) gossip.Record {
-	r.Value = bytes.Replace(r.Value, []byte(`"unused":true`), []byte(`"unused":false`), 1)
-	return r
-}
-
-// asNeedless is a planted bug that makes a node remove volumes as if it knew that no task needs them.
-func asNeedless(r, _ gossip.Record) gossip.Record {
-	if r.Removed && strings.HasPrefix(r.Key, record.VolumePrefix) {
-		r.Value = append([]byte(`{"unused":true,`), r.Value[1:]...)
-	}
-	return r
-}
 
 // move has a node move the first task of a job to the host with the index st.N, or to any if that is -1. If another host has an old
 // copy of the data, the operator names one that has none.

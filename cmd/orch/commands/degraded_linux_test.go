@@ -9,8 +9,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
@@ -50,13 +48,7 @@ func TestPublishedPortWithoutListener(t *testing.T) {
 }
 
 func TestStalledRepairMovesOn(t *testing.T) {
-	t.Run("moves", func(t *testing.T) { testStalledRepair(t, 0, 2) })
-	t.Run("with the planted bug", func(t *testing.T) { testStalledRepair(t, planted.HoldsStalledRepair, 0) })
-}
-
-func testStalledRepair(t *testing.T, bug planted.Bug, want int) {
 	onSmallNodes(t, 3, func(_ *testing.T, o *operator) {
-		o.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = bug })
 		o.orch("node cordon n0 n1", exit.Done)
 		o.orch("run --name web -n 2 v1", exit.Done)
 		o.orch("node resume n1", exit.Done)
@@ -67,7 +59,7 @@ func testStalledRepair(t *testing.T, bug planted.Bug, want int) {
 		o.orch("node resume n0", exit.Done)
 
 		o.Pass(65 * time.Second)
-		o.Holds("the tasks move, except with the bug", peertest.Running(want, "web", o.Nodes[0]))
+		o.Holds("the tasks move", peertest.Running(2, "web", o.Nodes[0]))
 	})
 }
 

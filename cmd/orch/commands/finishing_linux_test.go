@@ -9,16 +9,14 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
 
 // withSlowStop runs a test on one node with a worker that needs eight minutes to stop.
-func withSlowStop(t *testing.T, bug planted.Bug, flags string, test func(*operator)) {
+func withSlowStop(t *testing.T, flags string, test func(*operator)) {
 	onSmallNodes(t, 1, func(_ *testing.T, o *operator) {
-		o.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = bug })
 		o.Play(func(s runtime.Spec) fake.Behaviour {
 			return fake.Behaviour{StopTakes: 8 * time.Minute, Network: s.Labels.Task().String()}
 		})
@@ -28,12 +26,7 @@ func withSlowStop(t *testing.T, bug planted.Bug, flags string, test func(*operat
 }
 
 func TestCrashBesideAStop(t *testing.T) {
-	t.Run("restarts", func(t *testing.T) { testCrashBesideAStop(t, 0, 2) })
-	t.Run("with the planted bug", func(t *testing.T) { testCrashBesideAStop(t, planted.StopBlocksSlot, 1) })
-}
-
-func testCrashBesideAStop(t *testing.T, bug planted.Bug, want int) {
-	withSlowStop(t, bug, "", func(o *operator) {
+	withSlowStop(t, "", func(o *operator) {
 		o.orch("update worker --image v2", exit.Done)
 		o.Pass(2 * time.Second)
 		for _, command := range []string{"ps --no-trunc", "explain worker", "explain worker.0"} {
@@ -47,7 +40,7 @@ func testCrashBesideAStop(t *testing.T, bug planted.Bug, want int) {
 		testkit.Must(o.T, err)
 		o.Nodes[0].Engine.Kill(task.ContainerID, 1)
 		o.Pass(10 * time.Second)
-		o.Holds("the new instance restarts, except with the bug", peertest.Running(want, "worker", o.Nodes...))
+		o.Holds("the new instance restarts", peertest.Running(2, "worker", o.Nodes...))
 
 		o.Pass(8 * time.Minute)
 		if got := o.orch("ps -o json", exit.Done).Out; strings.Contains(got, "finishing") {
@@ -67,7 +60,7 @@ func TestCommandsBesideAStop(t *testing.T) {
 		{"restart -d worker.0", "update worker --image v2", 2},
 	} {
 		t.Run(tt.second, func(t *testing.T) {
-			withSlowStop(t, 0, "", func(o *operator) {
+			withSlowStop(t, "", func(o *operator) {
 				o.orch(tt.first, exit.Done)
 				o.Pass(5 * time.Second)
 				o.orch(tt.second, exit.Done)
@@ -82,7 +75,7 @@ func TestCommandsBesideAStop(t *testing.T) {
 
 // The stop takes longer than the start timeout, which must not fail the update.
 func TestStopBlocksWhatMustNotOverlap(t *testing.T) {
-	withSlowStop(t, 0, "-v data:/data", func(o *operator) {
+	withSlowStop(t, "-v data:/data", func(o *operator) {
 		began := o.Now()
 		o.orch("update -d worker --image v2", exit.Done)
 		o.Pass(7 * time.Minute)
@@ -109,7 +102,7 @@ func TestStartAwaitsAStop(t *testing.T) {
 		"withdrawn, stop-first": {first, update, "rollback -d worker"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withSlowStop(t, 0, tt.flags, func(o *operator) {
+			withSlowStop(t, tt.flags, func(o *operator) {
 				o.Pass(time.Second)
 				began := o.Now()
 				o.orch(tt.first, exit.Done)
@@ -187,7 +180,7 @@ func TestScalingUpAfterTheStoppingNodeDies(t *testing.T) {
 func TestShortenAStop(t *testing.T) {
 	for command, want := range map[string]int{"rm -d -f worker": 0, "stop -d -t 1 worker": 0, "stop -d worker": 2} {
 		t.Run(command, func(t *testing.T) {
-			withSlowStop(t, 0, "", func(o *operator) {
+			withSlowStop(t, "", func(o *operator) {
 				o.orch("update worker --image v2", exit.Done)
 				o.Pass(5 * time.Second)
 				o.orch(command, exit.Done)
@@ -199,7 +192,7 @@ func TestShortenAStop(t *testing.T) {
 }
 
 func TestWorkerKeepsItsSidecarDuringAStop(t *testing.T) {
-	withSlowStop(t, 0, "", func(o *operator) {
+	withSlowStop(t, "", func(o *operator) {
 		o.orch("run --name proxy --network container:worker --stop-timeout 1s v1", exit.Done)
 		o.Pass(time.Second)
 		began := o.Now()
@@ -220,7 +213,7 @@ func TestWorkerKeepsItsSidecarDuringAStop(t *testing.T) {
 }
 
 func TestRollbackOfAnUpdateBesideAStop(t *testing.T) {
-	withSlowStop(t, 0, "", func(o *operator) {
+	withSlowStop(t, "", func(o *operator) {
 		o.Play(func(s runtime.Spec) fake.Behaviour { return fake.Behaviour{Ends: s.Image == "bad", ExitCode: 1} })
 		o.orch("restart -d worker.0", exit.Done)
 		o.Pass(5 * time.Second)
@@ -231,7 +224,7 @@ func TestRollbackOfAnUpdateBesideAStop(t *testing.T) {
 }
 
 func TestNewRunBesideAStop(t *testing.T) {
-	withSlowStop(t, 0, "", func(o *operator) {
+	withSlowStop(t, "", func(o *operator) {
 		o.orch("run -d --name once --type batch --restart no --stop-timeout 10m v1", exit.Done)
 		o.Pass(5 * time.Second)
 		o.orch("stop -d once", exit.Done)
@@ -242,7 +235,7 @@ func TestNewRunBesideAStop(t *testing.T) {
 }
 
 func TestRecreateDuringAStop(t *testing.T) {
-	withSlowStop(t, 0, "", func(o *operator) {
+	withSlowStop(t, "", func(o *operator) {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)

@@ -9,8 +9,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
@@ -112,16 +110,6 @@ func TestReplacementGetsRoom(t *testing.T) {
 			})
 		})
 	}
-
-	t.Run("planted bug", func(t *testing.T) {
-		onSmallNodes(t, 4, func(_ *testing.T, o *operator) {
-			o.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = planted.QueuesNoReplacement })
-			o.Pass(2 * time.Minute)
-			o.fragment("--constraint node.hostname!=n3")
-			o.orch("run --name big --reserve-cpu 1.8 v1", exit.Done)
-			o.orch(drain, exit.Waiting)
-		})
-	})
 }
 
 func TestLeaveWaitsWhileTasksMove(t *testing.T) {

@@ -14,8 +14,6 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
@@ -150,21 +148,16 @@ func TestStartCheckAllowsSharedLogsAndBackups(t *testing.T) {
 }
 
 func TestStartCheckAdmitsOneOfTwoAtOnce(t *testing.T) {
-	for bug, want := range map[planted.Bug]int{0: 1, planted.IgnoresRivals: 2} {
-		withSearch(t, fmt.Sprint(want, " start"), func(t *testing.T, r searchRig) {
-			r.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = bug })
-			r.Pass(10 * time.Second)
-
-			since := r.Now()
-			for _, name := range []string{"a", "b"} {
-				job := searchJob()
-				job.Name = name
-				r.Did(r.Nodes[2].Agent.Put(t.Context(), job, api.WriteOptions{}))
-			}
-			r.Pass(30 * time.Second)
-			r.WantStarts(since, want, "two databases on one volume")
-		})
-	}
+	withSearch(t, "one starts", func(t *testing.T, r searchRig) {
+		since := r.Now()
+		for _, name := range []string{"a", "b"} {
+			job := searchJob()
+			job.Name = name
+			r.Did(r.Nodes[2].Agent.Put(t.Context(), job, api.WriteOptions{}))
+		}
+		r.Pass(30 * time.Second)
+		r.WantStarts(since, 1, "two databases on one volume")
+	})
 }
 
 func TestStartCheckRemembersSharedUploads(t *testing.T) {

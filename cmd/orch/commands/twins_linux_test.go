@@ -15,8 +15,6 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
@@ -353,16 +351,14 @@ func TestIdenticalDatabaseServiceWaits(t *testing.T) {
 
 func TestReplicasOfDatabaseThatRanTogetherDoNotWait(t *testing.T) {
 	withSearch(t, "after an upgrade", func(t *testing.T, r searchRig) {
-		// The bug makes the nodes start both tasks, as 0.8.0 does. That release also remembers no pairs.
-		bug := planted.IgnoresRivals
-		r.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = bug })
-		r.connect()
-		r.Pass(10 * time.Second)
+		// A node that is upgraded from 0.8.0 runs both tasks, and remembers no pairs.
 		r.must("volume create app --node n0")
-		r.must("run --name pg --replicas 2" + postgresOnApp)
+		r.must("run -d --name pg --replicas 2" + postgresOnApp)
+		r.wantAlertOf("pg")
+		r.must("move pg.1 n0")
+		r.wantRunning("pg.0@n0", "pg.1@n0")
 		testkit.Must(t, os.Remove(filepath.Join(r.Nodes[0].DataDir, identity.Mounts)))
 
-		bug = 0
 		since := r.Now()
 		r.Restart(r.Nodes...)
 		r.connect()

@@ -6,7 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
@@ -56,7 +55,7 @@ func TestBlockedMoveDoesNotStopItsTask(t *testing.T) {
 }
 
 func TestConstraintDoesNotCostAnAnonymousVolume(t *testing.T) {
-	catches(t, planted.StopsForBlockedMove, func(r anonymousRig) bool {
+	withAnonymous(t, func(t *testing.T, r anonymousRig) {
 		r.deployOnFirst("{image: pg}")
 		r.writeAt("shop-db.0", "/pg/data")
 		_, volume := r.mounted("shop-db.0", "/pg/data")
@@ -66,13 +65,15 @@ func TestConstraintDoesNotCostAnAnonymousVolume(t *testing.T) {
 		r.must("update -d shop-db --constraint node.hostname==n1")
 		r.Pass(2 * time.Minute)
 		if r.lastStart("shop-db").After(started) {
-			return false
+			t.Fatal("the task has restarted, want it to keep running while its volume cannot be sent")
 		}
 
 		r.Nodes[0].Volumes.Outsiders.Delete(volume)
 		r.Pass(90 * time.Second)
 		r.must("status")
-		return r.wantAt("shop-db.0", "/pg/data", "shop-db.0") == 1
+		if got := r.wantAt("shop-db.0", "/pg/data", "shop-db.0"); got != 1 {
+			t.Errorf("got the task on n%d, want it on n1", got)
+		}
 	})
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/transport/memnet"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -97,11 +96,13 @@ func TestRepairNamesTheWayBackToItsData(t *testing.T) {
 }
 
 func TestRepairRaisesAnAlert(t *testing.T) {
-	catches(t, planted.HidesLeftVolumes, func(r anonymousRig) bool {
+	withAnonymous(t, func(t *testing.T, r anonymousRig) {
 		r.deployOnFirst("{image: pg}")
 		r.writeAt("shop-db.0", "/pg/data")
 		r.cutPower(0)
-		return r.leftAlert().Node == "n0"
+		if got := r.leftAlert(); got.Node != "n0" {
+			t.Errorf("got %+v, want an alert about n0", got)
+		}
 	})
 }
 
@@ -204,7 +205,7 @@ services:
   db: {image: db, volumes: ["./data:/d"]}
   backup: {image: backup, command: ["true"], volumes: ["./data:/d:ro"], x-orch-schedule: "* * * * *"}
 `
-	catches(t, planted.ReadsOldDirectory, func(r anonymousRig) bool {
+	withAnonymous(t, func(t *testing.T, r anonymousRig) {
 		var runs [3]atomic.Int32
 		for i, n := range r.Nodes {
 			n.Volumes.Started = func(_ string, spec runtime.Spec, _ []peertest.Mount) {
@@ -234,6 +235,8 @@ services:
 
 		// The old files can still be inspected.
 		r.must("run --name look --type batch --wait --constraint node.hostname==n0 -v " + dir + "/data:/d:ro look true")
-		return runs[0].Load() == before
+		if got := runs[0].Load() - before; got != 0 {
+			t.Errorf("got %d backups of the old directory, want none", got)
+		}
 	})
 }

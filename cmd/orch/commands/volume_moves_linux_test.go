@@ -12,38 +12,12 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
 // These tests check that a moved task continues what it last wrote, and that commands name what
 // they delete or leave behind.
-
-// plant restarts all nodes with a planted bug.
-func (r *volumeRig) plant(bug planted.Bug) {
-	if bug == planted.None {
-		return
-	}
-	r.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) { cfg.Bug = bug })
-	r.connect()
-	r.Pass(time.Minute)
-}
-
-// catches checks that a property holds on correct nodes, and does not hold with the planted bug.
-func catches(t *testing.T, bug planted.Bug, holds func(anonymousRig) bool) {
-	for name, bug := range map[string]planted.Bug{"correct": planted.None, "planted": bug} {
-		t.Run(name, func(t *testing.T) {
-			withAnonymous(t, func(t *testing.T, r anonymousRig) {
-				r.plant(bug)
-				if got, want := holds(r), bug == planted.None; got != want {
-					t.Errorf("got %t, want %t", got, want)
-				}
-			})
-		})
-	}
-}
 
 // runOnApp runs the job db on n0 with the volume app, whose file contains "current".
 func (r *volumeRig) runOnApp() {
@@ -114,11 +88,13 @@ func TestMoveSetsAsideDataOnItsTarget(t *testing.T) {
 }
 
 func TestRunningTaskTakesItsDataAlong(t *testing.T) {
-	catches(t, planted.PrefersTargetData, func(r anonymousRig) bool {
+	withAnonymous(t, func(t *testing.T, r anonymousRig) {
 		r.runOnApp()
 		r.writeStray(1)
 		r.must("move db.0 n1")
-		return r.read(1, "app") == "current"
+		if got, want := r.read(1, "app"), "current"; got != want {
+			t.Errorf("got %q on the target, want %q", got, want)
+		}
 	})
 }
 

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -77,7 +76,7 @@ func decideByTotal(w *world.World, job *record.Job, h *History, turn int) Decisi
 		return Decision{Tasks: tasks, Why: why}
 	}
 
-	needed := withinBounds(w, job, tasksFor(job, h.peak()))
+	needed := job.WithinBounds(tasksFor(job, h.peak()))
 	fewer := max(slotsWithWorkingTasks(w, job, needed), slotsHeldByUpdate(w, job))
 	if fewer == tasks {
 		return Decision{Tasks: tasks, Why: reason.New(reason.ScaleKeepsHealthy)}
@@ -90,7 +89,7 @@ func decideIncrease(w *world.World, job *record.Job, h *History, turn int) Decis
 	tasks := job.Replicas()
 	use := h.latest().AtLeast
 	stepLimit := max(2*tasks, tasks+smallStep)
-	more := withinBounds(w, job, min(tasksFor(job, use), stepLimit))
+	more := job.WithinBounds(min(tasksFor(job, use), stepLimit))
 
 	// A task that has crashed or lost its node does not show that more tasks would have to wait too.
 	for slot := range w.DesiredSlots(job) {
@@ -141,13 +140,6 @@ func whyNoDecrease(w *world.World, job *record.Job, h *History, turn int) *reaso
 func tasksFor(job *record.Job, use api.CPUs) int {
 	target := max(job.Spec.Autoscale.CPU, 1)
 	return int((use + target - 1) / target)
-}
-
-func withinBounds(w *world.World, job *record.Job, tasks int) int {
-	if w.Bug == planted.ScalesPastBounds {
-		return tasks
-	}
-	return job.WithinBounds(tasks)
 }
 
 // isHigh reports whether the use is too much for the job's current number of tasks.

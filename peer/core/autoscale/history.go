@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -65,5 +64,5 @@ func (h *History) peak() (highest api.CPUs) {
 // mayScaleDown reports whether low use can be trusted. Without a majority, the job's clients may be on the other side
 // of a partition.
 func mayScaleDown(w *world.World) bool {
-	return w.SeesMajority() || w.Bug == planted.ScalesDownInMinority
+	return w.SeesMajority()
 }

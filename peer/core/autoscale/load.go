@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -154,10 +153,10 @@ func (m *meter) measure(w *world.World, job *record.Job, readings Readings) Load
 
 		load.AtMost += current.use
 		switch {
-		case !known && w.Bug != planted.TakesMissingAsIdle:
+		case !known:
 			load.Missing++
 		case overloads[task.slot] > 0: // counted below
-		case isAtWork(task, current, past), w.Bug == planted.TakesStartAsLoad:
+		case isAtWork(task, current, past):
 			load.count(task.slot, current.use)
 		case task.healthy && task.recovers && !current.awaitsPort, resumesWork(task, current, past):
 			recovering = append(recovering, task)

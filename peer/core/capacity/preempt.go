@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -23,7 +22,6 @@ type PreemptionRules struct {
 	now          time.Time
 	nodes        map[api.NodeID]*world.Node
 	assignmentOf func(record.SlotKey) *record.Assignment
-	bug          planted.Bug
 }
 
 // preemptionFacts is the part of [world.World] that [PreemptionRules] use.
@@ -40,7 +38,7 @@ type preemptionFacts interface {
 
 // Preemption returns the PreemptionRules for the given view of the cluster.
 func Preemption(w *world.World) PreemptionRules {
-	return PreemptionRules{facts: w, index: w.Index, now: w.Now, nodes: w.Nodes, assignmentOf: w.AssignmentOf, bug: w.Bug}
+	return PreemptionRules{facts: w, index: w.Index, now: w.Now, nodes: w.Nodes, assignmentOf: w.AssignmentOf}
 }
 
 // MayPreempt reports whether other tasks may be stopped to place the slot. That is allowed only if no instance serves the slot, or if its
@@ -160,7 +158,7 @@ func (r PreemptionRules) outranksAny(spec *api.Job) bool {
 
 	// Most jobs have the default priority, and could only preempt the few below it.
 	candidates := index.Current
-	if !r.hasHigherPriority(spec, &api.Job{}) {
+	if spec.Priority <= 0 {
 		candidates = index.LowPriority
 	}
 	for j := range r.index.With(candidates).Values() {
@@ -173,7 +171,7 @@ func (r PreemptionRules) outranksAny(spec *api.Job) bool {
 
 // mayPreemptJob reports whether the preemptor may stop tasks of the victim job.
 func (r PreemptionRules) mayPreemptJob(preemptor *api.Job, victim *record.Job) bool {
-	if !r.hasHigherPriority(preemptor, &victim.Spec) {
+	if preemptor.Priority <= victim.Spec.Priority {
 		return false
 	}
 
@@ -188,15 +186,6 @@ func (r PreemptionRules) mayPreemptJob(preemptor *api.Job, victim *record.Job) b
 		return false
 	}
 	return r.index.CanRead(name)
-}
-
-// hasHigherPriority reports whether the preemptor has a higher priority than the victim.
-func (r PreemptionRules) hasHigherPriority(preemptor, victim *api.Job) bool {
-	if r.bug == planted.PreemptsEquals {
-		// Simulated fault: an equal priority is enough.
-		return preemptor.Priority >= victim.Priority
-	}
-	return preemptor.Priority > victim.Priority
 }
 
 // isPreemptible reports whether the preemptor may take the capacity of one of the job's unfinished tasks.
@@ -269,10 +258,6 @@ func (r PreemptionRules) hasData(job *record.Job, task *record.Assignment) bool 
 
 // isLastTask reports whether preempting the task would take its service down.
 func (r PreemptionRules) isLastTask(job *record.Job, task *record.Assignment) bool {
-	if r.bug == planted.PreemptsLastTasks {
-		// Simulated fault: the last task of a service is not protected.
-		return false
-	}
 	if job.Lifecycle().Batch {
 		return false
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -28,7 +27,6 @@ type QueueRules struct {
 	assignmentOf func(record.SlotKey) *record.Assignment
 	changedAt    func(record.SlotKey) time.Time
 	memory       map[record.SlotKey]*world.SlotMemory
-	bug          planted.Bug
 	preemption   PreemptionRules
 	unseen       map[api.NodeID]api.Resources // see WithUnseen
 }
@@ -58,7 +56,6 @@ func Queueing(w *world.World) QueueRules {
 		assignmentOf: w.AssignmentOf,
 		changedAt:    w.SlotChangedAt,
 		memory:       w.Memory,
-		bug:          w.Bug,
 		preemption:   Preemption(w),
 	}
 }
@@ -222,10 +219,6 @@ func (r QueueRules) unsortedQueue(jobs []string, bidJob string) *Queue {
 // sortWaiters sorts the waiters into queue order. The batch tasks of different projects are interleaved.
 func (r QueueRules) sortWaiters(waiters []*Waiter) {
 	slices.SortFunc(waiters, (*Waiter).Compare)
-	if r.bug == planted.SharesNoBatchCapacity {
-		// Simulated fault: projects do not take turns.
-		return
-	}
 
 	loads := newProjectLoads(waiters)
 	if len(loads) < 2 {

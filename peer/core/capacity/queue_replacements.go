@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -13,10 +12,6 @@ import (
 
 // addReplacements adds a waiter for each replacement whose turn has come. bidJob is never skipped.
 func (r QueueRules) addReplacements(queue *Queue, bidJob string) {
-	if r.bug == planted.QueuesNoReplacement {
-		return
-	}
-
 	for key := range r.memory {
 		turn := r.facts.TurnOf(key)
 		if turn == nil || !turn.IsQueued() {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -223,10 +222,6 @@ func (t *Waiter) alwaysReserves() bool {
 func (s *seating) mayReserve(waiter *Waiter) bool {
 	if waiter.alwaysReserves() {
 		return true
-	}
-	if s.rules.bug == planted.ReservesNoNode {
-		// Simulated fault: only urgent waiters reserve nodes.
-		return false
 	}
 	return !s.nonUrgentReserved
 }

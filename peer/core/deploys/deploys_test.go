@@ -11,7 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -94,16 +93,13 @@ func (n node) wantWhole(want ...int) {
 }
 
 func TestLockHasOneHolder(t *testing.T) {
-	for bug, want := range map[planted.Bug]bool{planted.None: false, planted.SharesLock: true} {
-		n := newNode(t)
-		n.Bug = bug
-		n.lock("A", api.LockTake, true)
-		for range 3 {
-			n.Now = n.Now.Add(api.ProjectLockTime / 2)
-			n.lock("A", api.LockRenew, true)
-		}
-		n.lock("B", api.LockTake, want)
+	n := newNode(t)
+	n.lock("A", api.LockTake, true)
+	for range 3 {
+		n.Now = n.Now.Add(api.ProjectLockTime / 2)
+		n.lock("A", api.LockRenew, true)
 	}
+	n.lock("B", api.LockTake, false)
 }
 
 func TestLockNeedsNoCommonClock(t *testing.T) {

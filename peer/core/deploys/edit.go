@@ -7,7 +7,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -54,7 +53,7 @@ func (e *Edit) Lock(request api.LockRequest) api.ProjectLock {
 		}
 		return e.renewLock(*lock)
 	}
-	if request.Action == api.LockTake && e.isLockFree(lock) {
+	if request.Action == api.LockTake && !lock.Held(e.w.Now) {
 		return e.acquireLock(request, lock)
 	}
 
@@ -63,15 +62,6 @@ func (e *Edit) Lock(request api.LockRequest) api.ProjectLock {
 		return api.ProjectLock{}
 	}
 	return api.ProjectLock{By: lock.Deployer, Since: lock.Since}
-}
-
-// isLockFree reports whether a deploy may acquire the lock, which may be nil.
-func (e *Edit) isLockFree(lock *record.ProjectLock) bool {
-	if e.w.Bug == planted.SharesLock {
-		// Simulated fault: a held lock is granted again.
-		return true
-	}
-	return !lock.Held(e.w.Now)
 }
 
 // acquireLock grants the lock to the requesting deploy. The new record supersedes the old one, which may be nil.

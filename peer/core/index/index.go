@@ -8,7 +8,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -115,8 +114,6 @@ type Index struct {
 	log               logrus.FieldLogger
 	// Owned says which of the maps no read-only view (a World) shares, so that they may be changed in place. See [Writable].
 	Owned Owned
-	// Bug is the bug that the simulator has planted in this node, if any.
-	Bug planted.Bug
 }
 
 // stores says where an index keeps each kind of record. The origin is not indexed, since the core decides nothing by it.

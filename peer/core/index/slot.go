@@ -7,7 +7,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -77,9 +76,7 @@ func (x *Index) setSlot(key record.SlotKey, task *record.Assignment) {
 	x.unarchive(key.Job)
 	old := x.Slots.Get(key.Job)[key]
 	x.updateSlotCounts(key.Job, old, task)
-	if x.Bug != planted.MissesSlotChanges {
-		x.Touch(key.Job)
-	}
+	x.Touch(key.Job)
 
 	if task == nil {
 		x.deleteSlot(key)

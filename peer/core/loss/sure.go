@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 )
 
@@ -65,11 +64,6 @@ type competition struct {
 
 // competitionAmong finds the rivals and the possible preemptors among the tasks.
 func (f *forecast) competitionAmong(tasks []*displacedTask) competition {
-	if f.Bug == planted.ForeseesNoRivals {
-		// Simulated fault: each task is judged as if it were alone.
-		return competition{}
-	}
-
 	rivals := filter(tasks, func(t *displacedTask) bool { return t.mayFit(noTask) })
 	preemptors := filter(rivals, func(t *displacedTask) bool { return !t.surelyFits(rivals, noTask) })
 	return competition{rivals: rivals, preemptors: preemptors}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -34,9 +33,6 @@ func dueItems(w *world.World, notices []record.Notice) (items []Item) {
 		}
 
 		announcedBefore := !notice.ReportedAt.IsZero()
-		if w.Bug == planted.HidesRelapses && notice.Active && announcedBefore {
-			continue // injected fault: a recurrence is not announced
-		}
 
 		item := Item{Alert: notice.Alert, AnnouncedBefore: announcedBefore}
 		if notice.Active {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -201,10 +200,6 @@ func (l *noticeList) findOrAdd(w *world.World, alert api.Alert) *record.Notice {
 // closeNotices marks the alerts that have disappeared as resolved. It waits until one alert has been absent for long
 // enough. Alerts that are nearly due are then resolved too, so that they share one message.
 func (v *watch) closeNotices(w *world.World, notices []record.Notice, overflows bool) {
-	if w.Bug == planted.NeverEndsAlerts {
-		return // injected fault: no alert is ever resolved
-	}
-
 	candidates := v.closableNotices(notices, overflows)
 	isResolved := func(notice *record.Notice) bool { return v.missingFor(w, *notice) >= v.times.resolveDelay(*notice) }
 	if !slices.ContainsFunc(candidates, isResolved) {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -94,9 +93,6 @@ func (v *watch) recordSightings(w *world.World, alerts []api.Alert) []*sighting 
 
 // shouldAnnounce reports whether an active alert is urgent, or has lasted long enough and this node's view is current.
 func (v *watch) shouldAnnounce(w *world.World, current *sighting) bool {
-	if w.Bug == planted.SaysAlertsAtOnce {
-		return true // injected fault: an alert is announced however short it is
-	}
 	if isUrgent(current.alert) {
 		return true
 	}

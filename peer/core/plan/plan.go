@@ -6,7 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -370,8 +369,5 @@ func rebalanceAuction(w *world.World, job *record.Job, slots []int) *action.Auct
 
 // mayRebalance reports whether the job's tasks have settled, so that one of them may be moved.
 func mayRebalance(w *world.World, job *record.Job) bool {
-	if w.Bug == planted.RebalancesAtOnce {
-		return true // injected fault: do not wait for the tasks to settle
-	}
 	return w.WhyUnsettled(job) == nil
 }

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -96,7 +95,7 @@ const skipSilentAfter = 2 * time.Second
 // the coordinator may be the last. The task may be nil.
 func skipsSilentRanks(w *world.World, job *record.Job, task *record.Assignment, rank *world.OwnRank) bool {
 	ownerLost := task != nil && task.State.Live() && !w.Node(task.Owner()).Alive
-	if !ownerLost || job.Spec.Type != api.ServiceJob || w.Bug == planted.AwaitsSilentRanks {
+	if !ownerLost || job.Spec.Type != api.ServiceJob {
 		return false
 	}
 

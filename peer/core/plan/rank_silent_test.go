@@ -7,7 +7,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 func TestSilentCoordinatorIsPassedOver(t *testing.T) {
@@ -33,11 +32,6 @@ func TestSilentCoordinatorIsPassedOver(t *testing.T) {
 		}
 		if got := slices.ContainsFunc(w.plan(), isAuction); got != tt.want {
 			t.Errorf("%s: the second rank holds an auction: %t, want %t", name, got, tt.want)
-		}
-
-		w.Bug = planted.AwaitsSilentRanks
-		if slices.ContainsFunc(w.plan(), isAuction) {
-			t.Errorf("%s: got an auction with the planted bug, want none", name)
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -129,7 +128,7 @@ func isStartingOrMoving(w *world.World, job *record.Job, task *record.Assignment
 // isUnready reports whether the slot has yet to recover from its last replacement, so that the next one has to wait.
 func isUnready(w *world.World, job *record.Job, task *record.Assignment, next world.Cause) bool {
 	if task.State == api.Running && w.Condition(job, task.Key) == world.Served {
-		return isOnTrial(w, job, task, next) && w.Bug != planted.ReplacesBeforeReady
+		return isOnTrial(w, job, task, next)
 	}
 
 	// The slot counts only if a planned replacement has taken it down.

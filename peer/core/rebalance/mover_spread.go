@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/bidding/room"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -144,8 +143,8 @@ func hasUnusedNode(w *world.World, job *record.Job, s scope, afterBatch bool) bo
 			sharesNode = sharesNode || spread.Nodes[task.Owner()] > 1
 		}
 	}
-	if !mayMove || w.Bug == planted.MovesWithoutGain {
-		return mayMove
+	if !mayMove {
+		return false
 	}
 
 	var full []api.NodeID
@@ -191,9 +190,6 @@ func (l *layout) bestSpread(job *room.Job) room.Move {
 // addsNodeOrZone reports whether the job has a node or a zone more after the move, and an auction would agree with it.
 func (l *layout) addsNodeOrZone(move room.Move) bool {
 	from, to := move.Standings()
-	if l.w.Bug == planted.MovesWithoutGain {
-		return to.Compare(from) <= 0 // simulated fault: an equal node will do
-	}
 
 	addsNode := to.NodeTasks == 0 && from.NodeTasks > 0
 	addsZone := to.ZoneTasks == 0 && from.ZoneTasks > 0

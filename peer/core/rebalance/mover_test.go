@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/capacity"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/rebalance"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -130,7 +129,6 @@ func TestMoverLearnsFromTheRecordOfAMove(t *testing.T) {
 		"under way":              {func(cluster, *record.Assignment) {}, held},
 		"the old instance stops": {func(_ cluster, a *record.Assignment) { a.ReplacedHash = "" }, held},
 		"for another task":       {change: func(c cluster, a *record.Assignment) { a.Move.For = c.Job("db").Slot(0).TableKey() }},
-		"with the planted bug":   {change: func(c cluster, _ *record.Assignment) { c.Bug = planted.DerivesRoomAlone }},
 		"long ago": {change: func(c cluster, a *record.Assignment) {
 			a.ReplacedHash = ""
 			a.AcceptedAt = c.Now.Add(-time.Hour)

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -63,7 +62,7 @@ func (s *State) isOutOfService(container *action.Container) bool {
 func (s *State) wasSpread(container *action.Container) bool {
 	attempt := s.Slots[container.Key()]
 	movedAway := attempt != nil && attempt.Move.Spreads && attempt.Move.From == s.Self && s.Wanted(attempt.Key)
-	if !movedAway || s.Overcommitted || s.Bug == planted.CutsOpenRequests {
+	if !movedAway || s.Overcommitted {
 		return false
 	}
 	return s.isReplacementReady(s.Jobs.Get(attempt.Key.Job), attempt)

@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -73,8 +72,6 @@ type State struct {
 	Overcommitted bool                  // this node's tasks have reserved more resources than it has
 	ClockInDoubt  bool                  // this node's clock may be wrong, so no logs are deleted for their age
 	StopDelay     time.Duration         // how long other nodes get to hear that a task takes no connections, before it is stopped
-
-	Bug planted.Bug // the bug that a test has planted in this node, if any
 }
 
 // Reconcile compares this node's assignments with its containers, and returns the actions that bring them in line. It

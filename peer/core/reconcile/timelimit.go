@@ -5,7 +5,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -18,10 +17,6 @@ import (
 // isPastTimeLimit reports whether the attempt's container has been running for longer than the job's time limit. The
 // container may be nil.
 func (s *State) isPastTimeLimit(attempt *record.Assignment, container *action.Container) bool {
-	if s.Bug == planted.IgnoresTimeLimit {
-		return false // injected fault: time limits are not enforced
-	}
-
 	limit := time.Duration(s.Jobs.Get(attempt.Key.Job).Spec.TimeLimit)
 	if limit <= 0 {
 		return false

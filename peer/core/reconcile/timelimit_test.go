@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reconcile"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -13,15 +12,12 @@ import (
 func TestReconcileTimeLimit(t *testing.T) {
 	for _, test := range []struct {
 		ran  time.Duration
-		bug  planted.Bug
 		want string
 	}{
-		{59 * time.Second, planted.None, ""},
-		{time.Minute, planted.None, "report web.0@1 stopping: exceeded its time limit of 1m0s"},
-		{time.Minute, planted.IgnoresTimeLimit, ""},
+		{59 * time.Second, ""},
+		{time.Minute, "report web.0@1 stopping: exceeded its time limit of 1m0s"},
 	} {
 		w := newLocalWorld()
-		w.Bug = test.bug
 		w.job.Spec.Type, w.job.Spec.TimeLimit = api.BatchJob, api.Duration(time.Minute)
 		w.running(1, "c1")
 		w.held("c1", 1, runtime.Running)
@@ -32,7 +28,7 @@ func TestReconcileTimeLimit(t *testing.T) {
 			got += say(a)
 		}
 		if got != test.want {
-			t.Errorf("after %s with bug %d: got %q, want %q", test.ran, test.bug, got, test.want)
+			t.Errorf("after %s: got %q, want %q", test.ran, got, test.want)
 		}
 	}
 }

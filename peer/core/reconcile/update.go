@@ -6,7 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -139,7 +138,7 @@ func (s *State) whyStoppedAsLate(attempt *record.Assignment, container *action.C
 // replacesWorker reports whether the attempt may have stopped a single worker. The new instance's own ports do not tell.
 func (s *State) replacesWorker(attempt *record.Assignment) bool {
 	spec := &s.Jobs.Get(attempt.Key.Job).Spec
-	return attempt.OldInstance == nil && world.RunsAlone(spec, nil) && s.Bug != planted.FailsRunningWorkers
+	return attempt.OldInstance == nil && world.RunsAlone(spec, nil)
 }
 
 // isUpdateOrMove reports whether the attempt replaces a task because of a new template or a move.

@@ -5,7 +5,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -71,9 +70,6 @@ func (s *State) wasWithdrawn(attempt *record.Assignment, containers []action.Con
 
 // lacksCapacity reports whether the attempt has to wait for preempted tasks or finishing instances to exit.
 func (s *State) lacksCapacity(attempt *record.Assignment) bool {
-	if s.Bug == planted.StartsBesideVictims {
-		return false // injected fault: start while the preempted tasks still run
-	}
 	return attempt.AwaitsPreemption() && (s.Overcommitted || s.hasInterrupted())
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
@@ -18,13 +17,11 @@ func TestReclaimAheadOfGossipTakesConnections(t *testing.T) {
 	for name, tt := range map[string]struct {
 		age     time.Duration
 		sibling bool
-		bug     planted.Bug
 		want    bool
 	}{
 		"just reclaimed":        {want: true},
 		"never confirmed":       {age: 10 * time.Second},
 		"another task is ready": {sibling: true},
-		"planted bug":           {bug: planted.RoutesByGossipOnly},
 	} {
 		s := nodetest.NewServiceNode(t, time.Now())
 		job := s.AddJob("site", "", func(j *api.Job) { j.Replicas = 2 })
@@ -34,7 +31,6 @@ func TestReclaimAheadOfGossipTakesConnections(t *testing.T) {
 		}
 
 		w := s.World(s.Now.Add(tt.age))
-		w.Bug = tt.bug
 		service, err := api.FindService(status.Services(w), "site")
 		if err != nil || service.Tasks[0].Ready != tt.want {
 			t.Errorf("%s: got %+v, %v, want the first task ready: %t", name, service.Tasks, err, tt.want)

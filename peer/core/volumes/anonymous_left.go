@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -29,9 +28,6 @@ const sameLossWithin = 10 * time.Minute
 // The slot's previous record, old, may be nil.
 func strandedAfterStart(w *world.World, old, next *record.AnonymousSet, task *record.Assignment, spec *api.Job) []record.StrandedVolume {
 	if !old.Exists() || old.Project != next.Project {
-		return nil
-	}
-	if w.Bug == planted.HidesLeftVolumes { // simulated fault: forget what stays behind
 		return nil
 	}
 
@@ -112,7 +108,7 @@ func (m *Manager) FindMissingAnonymous(f *flow.Flow, job *record.Job, key record
 // NoteMissingAnonymous records that a task is about to start without the named anonymous volumes.
 func (m *Manager) NoteMissingAnonymous(key record.SlotKey, names []string, now time.Time) {
 	set := m.index.Anonymous[key.PinKey()]
-	if len(names) == 0 || !set.Exists() || set.Engine != m.engine || m.bug == planted.HidesLeftVolumes {
+	if len(names) == 0 || !set.Exists() || set.Engine != m.engine {
 		return
 	}
 	m.putStranded(set, withMissing(set.Stranded, set, names, now), now)
@@ -174,7 +170,7 @@ func (m *Manager) recordLosingInstance(container action.Container, now time.Time
 	if container.Labels.Epoch < task.OwnedSince() && m.unsentContainers[key.PinKey()] != container.ID {
 		return
 	}
-	if container.StartedAt.IsZero() || m.bug == planted.HidesLeftVolumes {
+	if container.StartedAt.IsZero() {
 		return
 	}
 

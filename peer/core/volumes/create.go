@@ -13,7 +13,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/rights"
@@ -105,9 +104,6 @@ func (m *Manager) volumesFor(spec *api.Job, slot int, now time.Time) ([]ToMake, 
 
 // bindingPrimary returns the named volume's primary if the volume is among those that bind a task to a node, or nil.
 func (m *Manager) bindingPrimary(name string, binding []string) *record.Volume {
-	if m.bug == planted.SkipsGate { // simulated fault: ignore where the data is
-		return nil
-	}
 	if !slices.Contains(binding, name) {
 		return nil
 	}
@@ -117,10 +113,6 @@ func (m *Manager) bindingPrimary(name string, binding []string) *record.Volume {
 // isNeededPrimary reports whether this node is the volume's primary, and tasks or copies depend on
 // its data. If the volume has vanished, an empty one in its place would hide the loss from them.
 func (m *Manager) isNeededPrimary(name string) bool {
-	if m.bug == planted.RecreatesLostData { // simulated fault: consider only the starting task
-		return false
-	}
-
 	primary := m.primaryOf(name)
 	if !m.isLocal(primary) || primary.MayBeEmpty {
 		return false
@@ -227,7 +219,7 @@ func (m *Manager) shouldKeepRecord(old *record.Volume, created CreatedVolume) bo
 	// The task mounts the empty volume that is stored next to a copy. Recording that as a regular volume would take
 	// over the copy's files and end its snapshot history.
 	if created.Unbound && old.IsReplica() {
-		return m.bug != planted.ReadersReplaceReplicas // always true, except under this simulated fault
+		return true
 	}
 
 	// A reader does not revive abandoned data.

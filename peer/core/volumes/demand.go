@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/effect"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -111,12 +110,7 @@ func (m *Manager) recordDemands(group record.VolumeGroup, now time.Time) {
 // number changes again in the meantime, both steps are left to the next round.
 func (f *volumeFlow) dropReplicas(state *replication) error {
 	m := f.m
-	lowered := isCopyCountLowered(m.host.World(f.Now), state.Volumes...)
-	if m.bug == planted.DropsReplicas { // simulated fault: drop copies without a user's request
-		lowered = true
-	}
-
-	if lowered {
+	if isCopyCountLowered(m.host.World(f.Now), state.Volumes...) {
 		surplus, safe := f.surplusReplicas(state)
 		if !safe || f.wantedCountChanged(state) {
 			return nil

@@ -11,7 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -233,10 +232,6 @@ func (f *volumeFlow) checkNewest(volumes []string, attempt *candidacy) error {
 	local := &effect.ReadSnapshotTime{Volumes: volumes}
 	if err := f.Do(local); err != nil {
 		return err
-	}
-
-	if m.bug == planted.PromotesAnyReplica { // simulated fault: skip the comparison
-		return nil
 	}
 
 	own := effect.ReplicaState{SnapshotTime: local.SnapshotTime, HasCapacity: m.CanRunTasks(volumes, f.Now)}

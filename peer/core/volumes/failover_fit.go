@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -79,9 +78,6 @@ func (m *Manager) CanRunTasks(volumes []string, now time.Time) bool {
 	if m.whyPromotionBlocked(volumes) != nil {
 		return false
 	}
-	if m.bug == planted.PromotesUnfit { // simulated fault: ignore whether the tasks fit
-		return true
-	}
 
 	// The tasks must fit both individually and together.
 	if len(m.refusals(slots, now)) > 0 {
@@ -114,9 +110,6 @@ func (m *Manager) whyCannotTakeOver(w *world.World, volumes []string) string {
 	group := policy.Replicas(w).CopyGroupOf(volumes[0])
 	slots := withoutSidecars(w, slotsToRunAfterFailover(w, group))
 	refusals := m.refusals(slots, w.Now)
-	if m.bug == planted.PromotesUnfit { // simulated fault: ignore whether the tasks fit
-		refusals = nil
-	}
 
 	refusesAll := len(slots) > 0 && len(refusals) == len(slots)
 	if refusesAll {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -71,7 +70,7 @@ func (m *Manager) countFailoverVotes(primary *record.Volume, ownGrants []string,
 		return slices.Contains(grantsByVoter[voter], name)
 	}
 
-	needsMajority := m.bug != planted.PromotesWithHalf // always true, except under this simulated fault
+	const needsMajority = true
 	return countVotes(m.index, primary.Quorum, hasGranted, needsMajority)
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -123,9 +122,6 @@ func (m *Manager) otherEngineMayHoldGrant(primary *record.Volume, engine string,
 	if m.isHeldByOtherEngine(last, engine, now) {
 		return true
 	}
-	if m.bug == planted.GrantsAfterRestart { // simulated fault: ignore grants from before a restart
-		return false
-	}
 
 	// Grants are kept only in memory, so one from before a restart may still be valid.
 	uptime := now.Sub(m.started)
@@ -134,9 +130,6 @@ func (m *Manager) otherEngineMayHoldGrant(primary *record.Volume, engine string,
 
 // isHeldByOtherEngine reports whether the grant is still valid and belongs to an engine other than the given one.
 func (m *Manager) isHeldByOtherEngine(grant issuedGrant, engine string, now time.Time) bool {
-	if m.bug == planted.GrantsTwice { // simulated fault: ignore earlier grants
-		return false
-	}
 	return grant.engine != engine && now.Before(grant.until)
 }
 
@@ -203,9 +196,6 @@ func (m *Manager) grantedUntil(w *world.World, primary *record.Volume, voters []
 	}
 
 	needsMajority := primary.Quorum.Unconfirmed
-	if m.bug == planted.PromotesWithHalf { // simulated fault: half of the votes confirm a promotion
-		needsMajority = false
-	}
 	needed := policy.QuorumSize(len(voters), len(expiries), needsMajority)
 	if needed <= 0 {
 		return w.Now.Add(time.Duration(primary.Quorum.LeaseTime))
@@ -350,10 +340,6 @@ func (m *Manager) leasedVolumesOf(key record.SlotKey) (primaries []*record.Volum
 		}
 	}
 
-	if m.bug == planted.DirectoryNeedsNoLease { // simulated fault: ignore bind mounts
-		return primaries
-	}
-
 	// A bind mount of a volume's directory writes to the same data, which the other nodes may fail over.
 	directories := spec.Data()
 	if len(directories) == 0 {
@@ -376,10 +362,6 @@ func containsAnyPath(volume *record.Volume, paths []string) bool {
 // MayWrite reports whether this node holds the leases that the slot's task needs to write to its volumes, with a safety margin to spare. A
 // task that is already running gets a short grace period after the agent starts or stalls.
 func (m *Manager) MayWrite(w *world.World, key record.SlotKey, isRunning bool) bool {
-	if m.bug == planted.WritesWithoutLease { // simulated fault: ignore the leases
-		return true
-	}
-
 	for _, primary := range m.leasedVolumesOf(key) {
 		grace := time.Duration(primary.Quorum.LeaseTime) / graceDivisor
 		if isRunning && w.Now.Before(m.collectingGrantsSince.Add(grace)) {

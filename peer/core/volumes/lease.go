@@ -6,7 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
@@ -45,11 +44,6 @@ func (m *Manager) fenceDeadline(w *world.World, key record.SlotKey) time.Time {
 //
 // It returns [runtime.ErrNoLease] if the container must not start, because this node's lease on the volume expired during the image pull.
 func (m *Manager) FirstLease(labels runtime.Labels, now time.Time) (time.Time, error) {
-	// Never true in production. The simulator turns this bug on to prove that its checks catch a container without a lease.
-	if m.bug == planted.StartsWithoutLease {
-		return time.Time{}, nil
-	}
-
 	key := record.SlotKey{Job: labels.Job, Incarnation: labels.Incarnation, Slot: labels.Slot}
 	if len(m.leasedVolumesOf(key)) == 0 {
 		return time.Time{}, nil
@@ -152,10 +146,6 @@ func (m *Manager) fenceUpdateFlow(a action.ExtendLeases) *flow.Flow {
 // allWritersFenced reports whether every local container that writes to the volume would be stopped if this node's
 // lease expired. That requires the fence, a separate process, to have a deadline for each of them.
 func (m *Manager) allWritersFenced(volume string) bool {
-	if m.bug == planted.OpensFailoverEarly { // simulated fault: do not wait for the fence
-		return true
-	}
-
 	// A task that waits for a user's choice is always busy with its check, and gets its lease only after that.
 	isStartingOrStopping := func(key record.SlotKey) bool {
 		task := m.index.Slot(key)

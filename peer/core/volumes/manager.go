@@ -13,7 +13,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/flow"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -78,7 +77,6 @@ type Manager struct {
 	index   *index.Index
 	log     logrus.FieldLogger
 	engine  string // the id of the node's container engine; "" while it is not known
-	bug     planted.Bug
 
 	deletions  map[record.VolumeKey]*deletion // removed volumes that the engine has to delete, or has deleted
 	migrations map[string]*migration          // by each of its [action.Migrate.Keys]: the migration that is wanted or in progress
@@ -136,9 +134,6 @@ func New(cfg Config, host Host) *Manager {
 
 // SetEngine sets the id of the node's container engine. The id is "" while it is unknown.
 func (m *Manager) SetEngine(id string) { m.engine = id }
-
-// Plant enables a deliberate bug. Only the simulator calls it.
-func (m *Manager) Plant(b planted.Bug) { m.bug = b }
 
 // NoteStall forgets the grants that this node has received, since the agent's process has not run for a while and they may have expired.
 func (m *Manager) NoteStall(now time.Time) {

@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -201,7 +200,7 @@ func (m *Manager) mayAbandon(w *world.World, move action.Migrate, key record.Slo
 	if userChoseTarget(move) || w.AnonymousDatabase(job, key) != nil {
 		return false
 	}
-	if w.Node(m.self).IsEvacuating() || m.bug == planted.StopsForBlockedMove {
+	if w.Node(m.self).IsEvacuating() {
 		return true
 	}
 

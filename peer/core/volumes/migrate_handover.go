@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/effect"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -54,7 +53,7 @@ func (f *volumeFlow) handOver(move action.Migrate, state *migration, target api.
 // checkWriters returns an error if a container would still write to the sent volumes after the migration's tasks
 // have stopped. The last pass would then fail, and the tasks would have stopped in vain. The transfer may be nil.
 func (f *volumeFlow) checkWriters(move action.Migrate, sent *effect.MigrateVolumes) error {
-	if sent == nil || f.m.bug == planted.StopsForBlockedMove {
+	if sent == nil {
 		return nil
 	}
 
@@ -126,9 +125,6 @@ func (f *volumeFlow) unlockSlots(slots []record.SlotKey) {
 
 // stopAll stops all containers of the slots, one after the other.
 func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
-	if f.m.bug == planted.MigratesRunning { // simulated fault: leave the tasks running
-		return nil
-	}
 	if err := f.Do(effect.List{}); err != nil {
 		return err
 	}
@@ -196,7 +192,7 @@ func (f *volumeFlow) recordHandover(move action.Migrate, targetID api.NodeID, an
 // rules out the handover.
 func (m *Manager) checkHandover(w *world.World, move action.Migrate, target api.NodeID, anonymous *anonymousTransfer) error {
 	// A target that leaves may be gone before it hears of the volumes.
-	if m.targetIsLeaving(w.Node(target)) {
+	if isLeaving(w.Node(target)) {
 		return fmt.Errorf("target node %s is leaving the cluster", w.NameOf(target))
 	}
 
@@ -224,11 +220,8 @@ func (m *Manager) checkHandover(w *world.World, move action.Migrate, target api.
 	return nil
 }
 
-// targetIsLeaving reports whether a migration's target is leaving the cluster or has left it.
-func (m *Manager) targetIsLeaving(target *world.Node) bool {
-	if m.bug == planted.MigratesToLeaver { // simulated fault: skip this check
-		return false
-	}
+// isLeaving reports whether a migration's target is leaving the cluster or has left it.
+func isLeaving(target *world.Node) bool {
 	return !target.IsMember() || target.State == world.StateLeaving
 }
 
@@ -289,10 +282,6 @@ func (m *Manager) reportMoved(key record.SlotKey, targetName string, now time.Ti
 // The new primary would need a few seconds to set up its own voters, and could not do so if it were cut off in the
 // meantime.
 func (m *Manager) inheritQuorum(newPrimary *record.Volume, target api.NodeID) {
-	if m.bug == planted.DropsQuorumOnMove { // simulated fault: the new primary starts without a quorum
-		return
-	}
-
 	state := m.migrations[newPrimary.Key.Name]
 	if state == nil || newPrimary.MayBeEmpty {
 		return

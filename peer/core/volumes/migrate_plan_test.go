@@ -7,10 +7,8 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -36,12 +34,9 @@ func TestMoveSendsWhatTheTargetLacks(t *testing.T) {
 }
 
 func TestVolumeOfAnEndedTaskIsNeeded(t *testing.T) {
-	for bug, want := range map[planted.Bug]int{planted.None: 1, planted.ForgetsIdleVolumes: 0} {
-		c := nodetest.NewPrimary(t, 0, nil)
-		c.Plant(core.Faults{Bug: bug})
-		c.ReportByStart(action.Report{Key: c.Table.Job("db").Slot(0), Epoch: 1, State: api.Stopped}, c.Now)
-		if got := len(policy.Moves(c.World(c.Now)).NeededOn(nodetest.ID("n1"))); got != want {
-			t.Errorf("bug %d: got %d needed volumes, want %d", bug, got, want)
-		}
+	c := nodetest.NewPrimary(t, 0, nil)
+	c.ReportByStart(action.Report{Key: c.Table.Job("db").Slot(0), Epoch: 1, State: api.Stopped}, c.Now)
+	if got, want := len(policy.Moves(c.World(c.Now)).NeededOn(nodetest.ID("n1"))), 1; got != want {
+		t.Errorf("got %d needed volumes, want %d", got, want)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -19,9 +18,6 @@ import (
 // target has under that name. The target's data can be a complete manual copy only if the slot's
 // job is stopped, and no other task writes to the volume.
 func MustCarry(w *world.World, key record.SlotKey, volume string) bool {
-	if w.Bug == planted.PrefersTargetData { // simulated fault: take any data for a manual copy
-		return false
-	}
 	if job := w.Job(key.Job); job != nil && job.ShouldRun() {
 		return true
 	}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -130,10 +129,6 @@ func (m *Manager) recordsForPromotion(
 		if volume.Key == oldPrimary.Key {
 			volume.BeginDemotion(time.Time{}) // no final snapshot was sent
 		}
-	}
-
-	if m.bug == planted.YieldsToOldPrimary { // simulated fault: use ordinary stamps
-		return records
 	}
 
 	// The old primary may be cut off and still writing both records, so make these versions win over its writes.

@@ -7,10 +7,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/runtime"
@@ -24,47 +22,41 @@ func readerOfData() api.Job {
 }
 
 func TestReaderKeepsTheRecordOfAReplica(t *testing.T) {
-	for bug, want := range map[planted.Bug]int{planted.None: 0, planted.ReadersReplaceReplicas: 1} {
-		c := nodetest.NewPrimary(t, 1, nil)
-		c.Plant(core.Faults{Bug: bug})
-		c.Pass(time.Minute)
-		c.Volumes.SetEngine("engineofn2") // which has the replica
+	c := nodetest.NewPrimary(t, 1, nil)
+	c.Pass(time.Minute)
+	c.Volumes.SetEngine("engineofn2") // which has the replica
 
-		reader := readerOfData()
-		mount := volumes.ToMake{Volume: reader.Volumes[0], Unbound: true, ReadOnlyUse: true, Incarnation: 1}
-		got := c.Volumes.RecordVolumes([]volumes.CreatedVolume{{ToMake: mount, Volume: runtime.Volume{Made: 1}}})
-		if len(got) != want {
-			t.Errorf("with the bug %d: got the records %+v, want %d", bug, got, want)
-		}
-		if got := c.Volumes.VolumesToKeepEmpty(&reader, 0); !slices.Equal(got, []string{"data"}) {
-			t.Errorf("got %q kept empty, want the volume beside the replica", got)
-		}
+	reader := readerOfData()
+	mount := volumes.ToMake{Volume: reader.Volumes[0], Unbound: true, ReadOnlyUse: true, Incarnation: 1}
+	got := c.Volumes.RecordVolumes([]volumes.CreatedVolume{{ToMake: mount, Volume: runtime.Volume{Made: 1}}})
+	if len(got) != 0 {
+		t.Errorf("got the records %+v, want none", got)
+	}
+	if got := c.Volumes.VolumesToKeepEmpty(&reader, 0); !slices.Equal(got, []string{"data"}) {
+		t.Errorf("got %q kept empty, want the volume beside the replica", got)
 	}
 }
 
 func TestReaderGivesUpOnlyItsOwnReplicas(t *testing.T) {
-	for bug, want := range map[planted.Bug]int{planted.None: 1, planted.ReadersLowerDemand: 0} {
-		c := nodetest.NewPrimary(t, 1, nil)
-		c.Plant(core.Faults{Bug: bug})
-		c.Pass(time.Minute)
-		r, err := nodetest.NextRecord(c.Core, change.Remove("db", api.WriteOptions{}), c.Now)
-		testkit.Must(t, err)
-		c.Take(*r)
+	c := nodetest.NewPrimary(t, 1, nil)
+	c.Pass(time.Minute)
+	r, err := nodetest.NextRecord(c.Core, change.Remove("db", api.WriteOptions{}), c.Now)
+	testkit.Must(t, err)
+	c.Take(*r)
 
-		reader := readerOfData()
-		reader.Copies = 2
-		nodetest.Create(t, c.Core, c.Replica, reader.Spec(), c.Now)
-		c.Pass(time.Minute)
-		if got := policy.Replicas(c.World(c.Now)).WantedCopies("data"); got != 2 {
-			t.Errorf("with the bug %d: got %d replicas, want the 2 that the reader asks for", bug, got)
-		}
+	reader := readerOfData()
+	reader.Copies = 2
+	nodetest.Create(t, c.Core, c.Replica, reader.Spec(), c.Now)
+	c.Pass(time.Minute)
+	if got := policy.Replicas(c.World(c.Now)).WantedCopies("data"); got != 2 {
+		t.Errorf("got %d replicas, want the 2 that the reader asks for", got)
+	}
 
-		reader.Copies = 0
-		r, err = nodetest.NextRecord(c.Core, change.Replace(reader.Spec(), api.WriteOptions{ExplicitCopies: true}), c.Now)
-		testkit.Must(t, err)
-		c.Take(*r)
-		if got := policy.Replicas(c.World(c.Now)).WantedCopies("data"); got != want {
-			t.Errorf("with the bug %d: got %d replicas, want %d", bug, got, want)
-		}
+	reader.Copies = 0
+	r, err = nodetest.NextRecord(c.Core, change.Replace(reader.Spec(), api.WriteOptions{ExplicitCopies: true}), c.Now)
+	testkit.Must(t, err)
+	c.Take(*r)
+	if got, want := policy.Replicas(c.World(c.Now)).WantedCopies("data"), 1; got != want {
+		t.Errorf("got %d replicas, want %d", got, want)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/flow"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
@@ -207,10 +206,6 @@ func (m *Manager) replicaEngines(w *world.World, state *replication) (engines []
 // AcceptsReplica reports whether this node should accept a snapshot of the volume from the sender. It also returns the
 // copy's incarnation, an ID that distinguishes it from earlier volumes with the same name.
 func (m *Manager) AcceptsReplica(volume string, sender api.NodeID, now time.Time) (incarnation int64, ok bool) {
-	if m.bug == planted.AcceptsAnyReplica { // simulated fault: skip all checks
-		return 1, true
-	}
-
 	// A late message must not revive a removed copy.
 	primary := m.primaryOf(volume)
 	if primary == nil || !m.index.HasReplica(volume, m.engine) {

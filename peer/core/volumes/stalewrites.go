@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/peer/core/action"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -23,7 +22,7 @@ const (
 // recordStaleWrites keeps this node's [record.StaleWrites] up to date. An entry outlasts its container, and ends when the
 // data is removed or becomes current again.
 func (m *Manager) recordStaleWrites(w *world.World) {
-	if m.engine == "" || w.Node(m.self).Engine() != m.engine || m.bug == planted.HidesLeftVolumes {
+	if m.engine == "" || w.Node(m.self).Engine() != m.engine {
 		return
 	}
 

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -83,9 +82,6 @@ func (w *World) InheritableAnonymous(spec *api.Job, key record.SlotKey) *record.
 	if w.AnonymousRecord == nil {
 		return nil
 	}
-	if w.Bug == planted.ForgetsAnonymous {
-		return nil // simulator fault: ignore the recorded volumes
-	}
 
 	ownerSlot := w.AnonymousOwner(spec, key)
 	set := w.AnonymousRecord(ownerSlot.PinKey())
@@ -153,9 +149,6 @@ func (w *World) LegacyAnonymousPaths(job *record.Job, task *record.Assignment) [
 	if task.StartedAt.IsZero() {
 		return paths
 	}
-	if w.Bug == planted.ForgetsAnonymous {
-		return paths // simulator fault: ignore the volumes in the spec
-	}
 
 	for _, volume := range job.Spec.AnonymousVolumes() {
 		if !slices.Contains(paths, volume.Target) {
@@ -172,9 +165,6 @@ func (w *World) IsAnonymousAvailable(job *record.Job, set *record.AnonymousSet) 
 	downSince, down := node.DriverDownSince(job.Spec.Driver)
 	if down && w.Now.Sub(downSince) >= DriverGrace {
 		return false
-	}
-	if w.Bug == planted.StrandsAfterFault && node.HasFaultFor(job) {
-		return false // simulator fault: treat any fault as a broken driver
 	}
 
 	// The volumes must not hold back a failover, which their node will not hear of.

@@ -7,7 +7,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -228,7 +227,7 @@ func (w *World) isConfinedTo(id api.NodeID, job *record.Job) bool {
 // whyYields is the part of [World.WhyMisplaced] that is about the job's group.
 func (w *World) whyYields(job *record.Job, task *record.Assignment) *reason.Reason {
 	neighbor := w.YieldsTo(job, task)
-	if neighbor == nil || w.Bug == planted.StaysTogether {
+	if neighbor == nil {
 		return nil
 	}
 

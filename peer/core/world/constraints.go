@@ -5,7 +5,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -25,9 +24,6 @@ func (w *World) WhyConstraintUnmet(job *record.Job, node *Node) *reason.Reason {
 	traits, known := node.traits()
 	if !known {
 		return nil
-	}
-	if w.Bug == planted.IgnoresPools {
-		return WhyDataExcluded(job, node)
 	}
 	return reason.FromText(job.Spec.Misfit(traits))
 }
@@ -157,7 +153,7 @@ func (w *World) AnnotateCandidates(job *record.Job, slots []int, candidates []bi
 		candidate := &candidates[i]
 		node := w.Node(candidate.ID)
 		candidate.Zone = node.ZoneOf(job)
-		candidate.NoNetwork = node.LacksNetworkFor(&job.Spec) && w.Bug != planted.IgnoresMissingNetwork
+		candidate.NoNetwork = node.LacksNetworkFor(&job.Spec)
 		candidate.NotApart = w.WhyNotApart(node.ID, &job.Spec) != nil
 		candidate.GroupCopy = slices.Contains(groupCopies, node.Engine())
 

@@ -3,7 +3,6 @@ package world
 import (
 	"time"
 
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -32,10 +31,6 @@ func (n *Node) lacksLeasesFor(now time.Time, duration time.Duration) bool {
 // IsVolumeCutOff reports whether all live nodes with the volume, of which there is at least one,
 // have been cut off from the cluster for that long.
 func (w *World) IsVolumeCutOff(volume *record.Volume, duration time.Duration) bool {
-	if w.Bug == planted.TrustsGossip {
-		return false // simulator fault: a node that gossips counts as reachable
-	}
-
 	cutOff := false
 	for _, id := range w.NodesWithVolume(volume) {
 		node := w.Node(id)

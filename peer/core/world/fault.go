@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -141,9 +140,6 @@ func (w *World) MayGiveUpRepair(job *record.Job, task *record.Assignment) bool {
 // needsSpareAfterFault is [World.NeedsSpare] for a task whose node has failed a self-test. That
 // node does not take the task back.
 func needsSpareAfterFault(w *World, job *record.Job, task *record.Assignment) bool {
-	if w.Bug == planted.SparesNoFaultyNode {
-		return false // simulator fault: wait as for a hung engine
-	}
 	if !task.State.Live() || task.Unreadable {
 		return false
 	}
@@ -153,7 +149,7 @@ func needsSpareAfterFault(w *World, job *record.Job, task *record.Assignment) bo
 // stopsBeforeLeaving reports whether the task's node stops the task before it is replaced.
 func (w *World) stopsBeforeLeaving(job *record.Job, task *record.Assignment) bool {
 	owner := w.Node(task.Owner())
-	if !owner.HasFaultFor(job) || !owner.Fault.AllowsStop() || !owner.Alive || w.Bug == planted.OverlapsLoneWorker {
+	if !owner.HasFaultFor(job) || !owner.Fault.AllowsStop() || !owner.Alive {
 		return false
 	}
 
@@ -183,7 +179,7 @@ func (w *World) awaitsStopForFault(job *record.Job, task *record.Assignment) boo
 // GivesUpLease reports whether this node lets the lease of its primary expire, because its disk
 // rejects writes and a node without a fault has a copy.
 func (w *World) GivesUpLease(primary *record.Volume) bool {
-	if w.Node(w.Self).Fault != DiskRejects || !primary.Quorum.AllowsFailover() || w.Bug == planted.RenewsWithoutDisk {
+	if w.Node(w.Self).Fault != DiskRejects || !primary.Quorum.AllowsFailover() {
 		return false
 	}
 

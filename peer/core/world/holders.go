@@ -6,7 +6,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -87,9 +86,6 @@ func storageHolders(w *World, job *record.Job, key record.SlotKey) *Holders {
 	var holders *Holders
 	if pin := w.ActivePin(job, key); pin != nil {
 		holders = &Holders{Nodes: []api.NodeID{pin.Node}, Why: pin.Describe(&job.Spec)}
-	}
-	if w.Bug == planted.SkipsGate {
-		return holders // simulator fault: ignore where the volumes are
 	}
 
 	for _, name := range job.Spec.BindingVolumes(key.Slot) {
@@ -290,7 +286,7 @@ func oldInstanceHolder(w *World, job *record.Job, task *record.Assignment) *Hold
 	if !w.Node(id).CanRead(job.Format) || w.Node(id).HasFaultFor(job) {
 		return nil
 	}
-	if w.Node(id).GossipOnly && w.Bug != planted.AwaitsGossipOnlyNode {
+	if w.Node(id).GossipOnly {
 		return nil // the node cannot bid, and a container without data is not worth waiting for
 	}
 	return &Holders{Nodes: []api.NodeID{id}, Why: reason.New(reason.StillRuns, w.NameOf(id))}

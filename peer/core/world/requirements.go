@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -94,7 +93,7 @@ func whyNoDriver(node *Node, job *record.Job) *reason.Reason {
 // whyNotAllowed checks [NeedsPermissions]. A node that is down is judged by its last report.
 func (w *World) whyNotAllowed(node *Node, job *record.Job) *reason.Reason {
 	hasReported := node.Alive || node.Version != ""
-	if !hasReported || w.Bug == planted.IgnoresPermissions {
+	if !hasReported {
 		return nil
 	}
 
@@ -112,7 +111,7 @@ func (w *World) whyNotAllowed(node *Node, job *record.Job) *reason.Reason {
 
 // PlatformsOf returns the record of the platforms of the job's image, or nil if there is none.
 func (w *World) PlatformsOf(spec *api.Job) *record.Platforms {
-	if w.Index == nil || len(w.Index.Platforms) == 0 || w.Bug == planted.IgnoresPlatforms {
+	if w.Index == nil || len(w.Index.Platforms) == 0 {
 		return nil
 	}
 

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -31,7 +30,7 @@ type StandIn struct {
 // StandInOf returns the slot's stand-in, or false if its task is not one.
 func (w *World) StandInOf(job *record.Job, key record.SlotKey) (StandIn, bool) {
 	isSurplus := job.ShouldRun() && job.Spec.Type == api.ServiceJob && !job.WantsSlot(key.Slot)
-	if !isSurplus || w.Now.Sub(job.ChangedAt()).Abs() >= standInFor || w.Bug == planted.KeepsNoStandIn {
+	if !isSurplus || w.Now.Sub(job.ChangedAt()).Abs() >= standInFor {
 		return StandIn{}, false
 	}
 

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -87,7 +86,7 @@ func conditionOfActive(w *World, job *record.Job, key record.SlotKey, task *reco
 
 	// An owner that has just returned could not report on its task while it was down. The task may already be running.
 	justReturned := w.Now.Sub(owner.AliveChangedAt) < healWait
-	if justReturned && w.Bug != planted.HurriesReturnedNode {
+	if justReturned {
 		return Served
 	}
 
@@ -139,7 +138,7 @@ func isSignOfLife(w *World, task *record.Assignment, owner *Node) bool {
 
 	// A node that was cut off returns with duplicates of the other nodes' tasks. The originals are about to take their slots back,
 	// and their nodes would count another replacement as an outage of their own.
-	if replacesLiveNode(w, task) && w.Bug != planted.RepairsDuplicates {
+	if replacesLiveNode(w, task) {
 		return changedAt.After(owner.AbsentSince)
 	}
 
@@ -169,7 +168,7 @@ func replacesLiveNode(w *World, task *record.Assignment) bool {
 // IsReclaimAheadOfGossip reports whether a node that gossip reports dead has just taken the task back. Such a node probably has a
 // connection, since its record has arrived.
 func (w *World) IsReclaimAheadOfGossip(task *record.Assignment) bool {
-	if task.AuctionKind != reason.KindReclaimed || w.Bug == planted.RoutesByGossipOnly {
+	if task.AuctionKind != reason.KindReclaimed {
 		return false
 	}
 
@@ -234,9 +233,6 @@ func (w *World) mayStopWaiting(job *record.Job, task *record.Assignment) bool {
 	failedOverFromOwner := primary != nil && primary.Failover.Node == task.Owner()
 	if !failedOverFromOwner {
 		return false
-	}
-	if w.Bug == planted.SkipsOldLease {
-		return true // simulator fault: give the owner no time to stop its tasks
 	}
 
 	// With more than two members the slot keeps waiting, because a partitioned owner needs that time to stop its tasks.

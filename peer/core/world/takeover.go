@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -68,9 +67,6 @@ func (w *World) minorityAmong(since time.Time, counts func(*Node) bool) *Minorit
 
 // hasAnswered reports whether the node has answered this one since the given time, and still responds.
 func (w *World) hasAnswered(node *Node, since time.Time) bool {
-	if w.Bug == planted.AddsUpDeaths {
-		return node.Alive // simulator fault: believe gossip
-	}
 	return node.ID == w.Self || node.Alive && !node.IsSilent() && !node.AnsweredAt.Before(since)
 }
 
@@ -96,7 +92,7 @@ func (w *World) NoteAnswers() (neededSince time.Time) {
 // noteLateMembers marks the members that should have answered by now.
 func noteLateMembers(w *World) {
 	since := w.Minority.Since
-	if since.IsZero() || w.Now.Sub(since) < lateAnswerAfter || w.Bug == planted.HurriesAfterPartition {
+	if since.IsZero() || w.Now.Sub(since) < lateAnswerAfter {
 		return
 	}
 

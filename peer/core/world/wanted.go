@@ -7,7 +7,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -64,7 +63,7 @@ func (w *World) WantsTaskOn(job *record.Job, node *Node, isRunning bool) bool {
 	}
 
 	// Global tasks leave last, because the other tasks may depend on them, as on a log shipper or a proxy.
-	if node.IsEvacuating() && (!w.HasReplicatedTasks(node.ID) || w.Bug == planted.StopsGlobalsFirst) {
+	if node.IsEvacuating() && !w.HasReplicatedTasks(node.ID) {
 		return false
 	}
 

@@ -5,7 +5,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 )
 
 // A JobWatch is an [index.Cursor] that also yields the jobs with tasks on a node whose state has
@@ -39,9 +38,6 @@ func (n *Node) IsSound() bool {
 
 // Next is [index.Cursor.Next] for a world.
 func (j *JobWatch) Next(w *World) (names []string, all bool) {
-	if w.Bug == planted.StaysSteady {
-		return j.Cursor.Next(w.Index, w.Now) // simulated fault: ignore changes of nodes
-	}
 	if j.nodes == nil {
 		j.nodes = map[api.NodeID]watchedNode{}
 	}

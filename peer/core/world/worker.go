@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -36,7 +35,7 @@ func RunsAlone(spec *api.Job, task *record.Assignment) bool {
 // StopsWorkerFirst reports whether the task is a single worker that has to exit before its slot gets another attempt. It is false if the
 // task's node cannot be expected to stop it. The task may be nil.
 func (w *World) StopsWorkerFirst(job *record.Job, task *record.Assignment) bool {
-	if task == nil || !RunsAlone(&job.VersionForSlot(task.Key.Slot).Spec, task) || w.Bug == planted.OverlapsWorkers {
+	if task == nil || !RunsAlone(&job.VersionForSlot(task.Key.Slot).Spec, task) {
 		return false
 	}
 	return w.WhyDriverLost(job, task) == nil && !task.Stuck(job.Spec, w.Now.Sub(w.SlotChangedAt(task.Key)))
@@ -55,7 +54,7 @@ func (w *World) WasStoppedToMove(job *record.Job, task *record.Assignment) bool 
 
 // ReturnHolder returns the node on which a single worker starts again because its move has failed, or nil.
 func (w *World) ReturnHolder(job *record.Job, task *record.Assignment) *Holders {
-	if !task.FailedAfterMove() || !task.IsUpToDate(job) || w.Bug == planted.StrandsMovedWorkers {
+	if !task.FailedAfterMove() || !task.IsUpToDate(job) {
 		return nil
 	}
 	if vacancy := w.VacancyOf(task.Key); vacancy != nil && vacancy.Tries >= returnTries {

@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
@@ -72,8 +71,6 @@ type World struct {
 	provenVersions map[*record.Job]bool               // the results of isVersionProven; nil until first needed
 
 	footprints map[*record.Job]*footprint // by job with an anti-affinity group; nil until first needed
-
-	Bug planted.Bug // the bug that the simulator has planted in this node, if any
 }
 
 // Node returns what is known of the node with that id. It never returns nil.

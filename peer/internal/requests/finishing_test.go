@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
@@ -22,12 +21,11 @@ type spreading struct {
 	idle           atomic.Bool
 }
 
-func withSpreading(t *testing.T, options peertest.Options, bug planted.Bug, test func(*spreading)) {
+func withSpreading(t *testing.T, options peertest.Options, test func(*spreading)) {
 	options.Nodes = 2
 	peertest.Test(t, options, func(_ *testing.T, c *peertest.Cluster) {
 		s := &spreading{Cluster: c, source: c.Nodes[0], target: c.Nodes[1]}
 		c.Reconfigure(func(_ *peertest.Node, cfg *peer.Config) {
-			cfg.Bug = bug
 			cfg.HasBusyConnections = func(string) bool { return !s.idle.Load() }
 		})
 		c.Script(fake.Behaviour{StopTakes: 3 * time.Second})
@@ -77,21 +75,17 @@ func TestSpreadWaitsForBusyConnections(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withSpreading(t, peertest.Options{}, 0, func(s *spreading) {
+			withSpreading(t, peertest.Options{}, func(s *spreading) {
 				s.wantFinishing()
 				endWait(s)
 				s.wantStop()
 			})
 		})
 	}
-
-	t.Run("with the planted bug", func(t *testing.T) {
-		withSpreading(t, peertest.Options{}, planted.CutsOpenRequests, (*spreading).wantStop)
-	})
 }
 
 func TestFinishingInstanceYieldsItsCapacity(t *testing.T) {
-	withSpreading(t, peertest.Options{}, 0, func(s *spreading) {
+	withSpreading(t, peertest.Options{}, func(s *spreading) {
 		s.Submit(s.source, sized("first", 1, 4))
 		s.Within(5*time.Second, "a task that fits elsewhere runs there", peertest.Running(1, "first", s.target))
 		s.Pass(10 * time.Second)
@@ -105,7 +99,7 @@ func TestFinishingInstanceYieldsItsCapacity(t *testing.T) {
 }
 
 func TestFinishingInstanceDoesNotBlockItsSlot(t *testing.T) {
-	withSpreading(t, peertest.Options{}, 0, func(s *spreading) {
+	withSpreading(t, peertest.Options{}, func(s *spreading) {
 		crashed := s.Now()
 		s.Crash(s.target)
 		s.Pass(20 * time.Second)
@@ -120,7 +114,7 @@ func TestFinishingInstanceDoesNotBlockItsSlot(t *testing.T) {
 
 func TestRepairDoesNotWaitForAFinishingInstance(t *testing.T) {
 	// The usual check would fail, since the node exceeds its capacity until the old instance has exited.
-	withSpreading(t, peertest.Options{OwnOracle: true}, 0, func(s *spreading) {
+	withSpreading(t, peertest.Options{OwnOracle: true}, func(s *spreading) {
 		third := s.Add(peertest.EightCPUs)
 		third.Start()
 		s.Within(time.Minute, "all nodes see the new one ready", s.Seen(third, func(n api.Node) bool { return n.Status == api.NodeReady }))

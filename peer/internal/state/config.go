@@ -18,7 +18,6 @@ import (
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/peer/addresses/lan"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/reload"
 	"github.com/exitae337/orchestergo/runtime"
@@ -81,7 +80,6 @@ type Config struct {
 	Retention   time.Duration    // how long the table keeps tombstones
 	Now         func() time.Time // the wall clock that gives replicas of volumes their snapshot times
 	MaxRecords  int              // how many records the table takes
-	Bug         planted.Bug      // a rule that the core breaks
 	NoRealPorts bool             // PublishOn and NoDomains only keep real ports closed, and rule out neither floating addresses nor the proxy
 	Host        host.Host
 	Transport   memberlist.Transport

@@ -12,7 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -60,7 +59,6 @@ type rig struct {
 	pc, pi             *peertest.Node
 	pcEngine, piEngine engine
 	registry           registry
-	bug                planted.Bug
 }
 
 func withRig(t *testing.T, f func(t *testing.T, r *rig)) {
@@ -76,7 +74,7 @@ func (r *rig) add(arch string, e *engine, capacity api.Resources) *peertest.Node
 	n := r.Add(capacity)
 	n.Configure = func(cfg *peer.Config) {
 		e.Driver, e.registry = cfg.Drivers[0], &r.registry
-		cfg.OS, cfg.Arch, cfg.Bug = "linux", arch, r.bug
+		cfg.OS, cfg.Arch = "linux", arch
 		cfg.Drivers = []runtime.Driver{e}
 	}
 	return n
@@ -147,11 +145,9 @@ func TestWhoGetsTasks(t *testing.T) {
 		published  *runtime.Published
 		emulation  runtime.Emulation
 		neverPulls bool
-		bug        planted.Bug
 		wantOnPi   bool
 	}{
 		"local":                     {onPC: local("amd64")},
-		"local with a planted bug":  {onPC: local("amd64"), bug: planted.IgnoresPlatforms, wantOnPi: true},
 		"built on each node":        {onPC: local("amd64"), onPi: local("arm64"), wantOnPi: true},
 		"32-bit variant":            {onPC: local("amd64"), onPi: local("arm"), emulation: noEmulator, wantOnPi: true},
 		"loaded, no emulator":       {onPC: local("amd64"), onPi: local("amd64"), emulation: noEmulator},
@@ -170,7 +166,7 @@ func TestWhoGetsTasks(t *testing.T) {
 				r.pcEngine.image.Store(tt.onPC)
 				r.piEngine.image.Store(tt.onPi)
 				r.registry.published.Store(tt.published)
-				r.piEngine.emulation, r.bug = tt.emulation, tt.bug
+				r.piEngine.emulation = tt.emulation
 				r.startPC()
 				r.startPi()
 

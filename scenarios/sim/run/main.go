@@ -25,7 +25,6 @@ const memory = 1 << 30
 type options struct {
 	runs    int
 	seed    uint64
-	bug     sim.Bug
 	trace   bool
 	scripts []sim.Script
 }
@@ -36,17 +35,12 @@ func main() {
 	pflag.Uint64Var(&o.seed, "seed", 0, "seed of the first simulation of each script; the next ones count up")
 	pflag.BoolVar(&o.trace, "trace", false, "print everything that happens in each run")
 	script := pflag.String("script", "", "run only this script: "+scriptNames())
-	without := pflag.String("without", "", "take away this rule of the design, and run its script unless another is named: "+ruleNames())
 	pflag.Parse()
 	if pflag.NArg() > 0 || o.runs < 1 {
 		fmt.Fprintln(os.Stderr, "run: there are no arguments, and --runs is 1 or more; --script NAME chooses a script")
 		os.Exit(2)
 	}
 	o.scripts = sim.Scripts()
-	if *without != "" && !o.take(*without) {
-		fmt.Fprintf(os.Stderr, "run: there is no rule %q; the rules are: %s\n", *without, ruleNames())
-		os.Exit(2)
-	}
 	if s, ok := sim.Lookup(*script); ok {
 		o.scripts = []sim.Script{s}
 	} else if *script != "" {
@@ -71,24 +65,6 @@ func scriptNames() string {
 	return strings.Join(out, ", ")
 }
 
-func ruleNames() string {
-	var out []string
-	for _, b := range sim.Bugs() {
-		out = append(out, b.Name)
-	}
-	return strings.Join(out, ", ")
-}
-
-func (o *options) take(name string) bool {
-	for _, b := range sim.Bugs() {
-		if b.Name == name {
-			o.bug, o.scripts = b, []sim.Script{b.Script}
-			return true
-		}
-	}
-	return false
-}
-
 // sweep runs all plans, in parallel unless the runs are traced.
 func (o *options) sweep() []sim.Result {
 	plans := sim.Sweep(o.scripts, o.runs, o.seed)
@@ -103,7 +79,7 @@ func (o *options) sweep() []sim.Result {
 	for range workers {
 		group.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(plans)); i = next.Add(1) - 1 {
-				results[i] = sim.Run(plans[i], o.bug, tell)
+				results[i] = sim.Run(plans[i], tell)
 			}
 		})
 	}
@@ -139,11 +115,11 @@ func (o *options) report(results []sim.Result) bool {
 	if len(broken) == 0 {
 		return true
 	}
-	r := sim.Shrink(broken[0], o.bug, 200)
+	r := sim.Shrink(broken[0], 200)
 	fmt.Printf("\nthe fewest steps that still fail in %s, on %d nodes:\n", r.Plan, r.Plan.Nodes)
 	for _, st := range slices.Concat(r.Plan.Steps, r.Plan.Rest) {
 		fmt.Println("  ", st)
 	}
-	fmt.Printf("%v\nto see everything that happens: %s\n", r.Violation, r.Plan.Command(o.bug))
+	fmt.Printf("%v\nto see everything that happens: %s\n", r.Violation, r.Plan.Command())
 	return false
 }

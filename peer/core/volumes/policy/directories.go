@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -130,10 +129,6 @@ func StaysOn(w *world.World, job *record.Job, node api.NodeID) bool {
 // readerVerdicts returns a blocking verdict for each read-only bind mount in which the job would
 // find only outdated files on the node.
 func readerVerdicts(w *world.World, job *record.Job, node api.NodeID) (verdicts Verdicts) {
-	if w.Bug == planted.ReadsOldDirectory {
-		return nil // injected fault: only writers are checked
-	}
-
 	for _, mount := range job.Spec.Volumes {
 		if !mount.OfNode() || !mount.ReadOnly {
 			continue

@@ -7,7 +7,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -85,9 +84,6 @@ func Gate(w *world.World, job *record.Job, key record.SlotKey, node api.NodeID, 
 	if job == nil {
 		return nil
 	}
-	if w.Bug == planted.SkipsGate {
-		return nil // injected fault: tasks start without any check of their data
-	}
 
 	g := gate{
 		facts:         w,
@@ -121,9 +117,6 @@ func oldDataToAvoid(w *world.World, job *record.Job, key record.SlotKey) []OldDa
 	// If the slot is tied to a node, that node was chosen for it, and all others are rejected anyway.
 	if w.DataHolders(job, key) != nil {
 		return nil
-	}
-	if w.Bug == planted.StartsOnOldData {
-		return nil // injected fault: outdated data goes unnoticed
 	}
 	return Recovery(w).OldDataOf(job, key)
 }

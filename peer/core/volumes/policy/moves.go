@@ -8,7 +8,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -20,7 +19,6 @@ type MoveRules struct {
 	index           *index.Index
 	slotRecord      func(record.SlotKey) *record.Assignment
 	anonymousRecord func(record.PinKey) *record.AnonymousSet
-	bug             planted.Bug
 }
 
 // moveFacts is the part of [world.World] that [MoveRules] use.
@@ -42,7 +40,7 @@ type moveFacts interface {
 
 // Moves returns the MoveRules for the given view of the cluster.
 func Moves(w *world.World) MoveRules {
-	return MoveRules{facts: w, index: w.Index, slotRecord: w.AssignmentOf, anonymousRecord: w.AnonymousRecord, bug: w.Bug}
+	return MoveRules{facts: w, index: w.Index, slotRecord: w.AssignmentOf, anonymousRecord: w.AnonymousRecord}
 }
 
 // GroupAt returns the slots and volumes that must migrate together with a primary volume. It follows shared volumes and
@@ -309,13 +307,7 @@ func (r MoveRules) isLeftToOtherNode(primary *record.Volume, id api.NodeID) bool
 
 // isNeeded reports whether any slot depends on the primary volume.
 func (r MoveRules) isNeeded(primary *record.Volume) bool {
-	slots := r.SlotsNeeding(primary)
-	if r.bug == planted.ForgetsIdleVolumes {
-		// Injected fault: only active slots count.
-		isActive := func(key record.SlotKey) bool { return r.facts.IsActiveOn(key, primary.Key.Engine) }
-		return slices.ContainsFunc(slots, isActive)
-	}
-	return len(slots) > 0
+	return len(r.SlotsNeeding(primary)) > 0
 }
 
 // SharersOf lists the slots that mount the given slot's anonymous volumes. It omits tasks that have finished and will

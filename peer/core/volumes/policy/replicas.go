@@ -7,7 +7,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/index"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
@@ -22,7 +21,6 @@ type ReplicaRules struct {
 	now           time.Time
 	slotRecord    func(record.SlotKey) *record.Assignment
 	volumeRecords func(string) []*record.Volume
-	bug           planted.Bug
 }
 
 // replicaFacts is the part of [world.World] that [ReplicaRules] use.
@@ -48,7 +46,6 @@ func Replicas(w *world.World) ReplicaRules {
 		now:           w.Now,
 		slotRecord:    w.AssignmentOf,
 		volumeRecords: w.Volumes,
-		bug:           w.Bug,
 	}
 }
 

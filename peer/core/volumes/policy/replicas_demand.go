@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/core/planted"
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
@@ -18,9 +17,6 @@ func (r ReplicaRules) DemandOf(name string) (record.ReplicaDemand, bool) {
 	recorded := r.recordedDemand(name)
 	jobs := r.requestingJobs(name)
 	demand, lowered := r.mergeDemand(name, jobs, recorded)
-	if r.bug == planted.ReadersLowerDemand {
-		return demand, lowered // injected fault: readers count as much as writers
-	}
 
 	// Jobs that only read the volume can add copies, but cannot lower the writers' count or change their timing.
 	writers := slices.DeleteFunc(jobs, func(job *record.Job) bool { return onlyReads(job, name) })
@@ -73,9 +69,6 @@ func (r ReplicaRules) mergeDemand(name string, jobs []*record.Job, stored record
 	}
 	if r.hasNewRequest(name, demand.Requests, stored.CopyRequests()) {
 		return demand, false
-	}
-	if r.bug == planted.ForgetsDemand {
-		return demand, false // injected fault: the demand disappears with its job
 	}
 
 	// A job that is removed or rolled back must not take the copies with it. Keep all that no user has removed.
