@@ -57,9 +57,9 @@ RANDOM_TEST = GOGC=400 ORCH_TEST_INTEGRATION=1 ORCH_BIN='$(CURDIR)/bin/orch' go 
 
 test-random: build ## run the tests that draw random steps on virtual and real clusters, starting at the seed FIRST=1 (not in CI)
 	failed=0; \
-	$(RANDOM_TEST) ./scenarios/datatest -run '^(TestYear|TestSeeds)$$' -first $(FIRST) -years 30 -seeds 6 || failed=1; \
+	$(RANDOM_TEST) ./scenarios/tests/year -run '^(TestYear|TestSeeds)$$' -first $(FIRST) -years 30 -seeds 6 || failed=1; \
 	ORCH_BUBBLE_SEED=$(FIRST) ORCH_BUBBLE_RUNS=12 $(RANDOM_TEST) ./peer -run '^TestClusterRandom$$' || failed=1; \
-	$(RANDOM_TEST) ./peer/internal/requests -run '^(TestRequestsForOneJobAreLinearizable|TestRetriesTakeEffectOnceUnderFaults)$$' \
+	$(RANDOM_TEST) ./peer/requests -run '^(TestRequestsForOneJobAreLinearizable|TestRetriesTakeEffectOnceUnderFaults)$$' \
 		-histories || failed=1; \
 	SEED=$(FIRST) $(RANDOM_TEST) ./scenarios -run '^(TestRetriesDuringAStall|TestRequests|TestSameAsDockerCompose)$$' \
 		-histories -requests.random 3000 -diff.default || failed=1; \
@@ -169,7 +169,7 @@ demo-stop: ## remove your lab, such as the one left by make demo KEEP=1
 RUNS ?= 1000
 
 sim: ## run RUNS=1000 deterministic simulations with faults, starting at SEED=0
-	go run ./scenarios/sim/run --runs $(RUNS) --seed $(SEED)
+	go run ./scenarios/tests/sim/run --runs $(RUNS) --seed $(SEED)
 
 bench: build ## run the benchmarks: recovery, up to 300 nodes, comparisons with a plain program and Swarm, a busy host, idle cost, the core
 	GOMEMLIMIT=13GiB go test ./peer -v -run '^TestLargeCluster$$' -timeout 3h -large.nodes 300
@@ -180,8 +180,8 @@ bench: build ## run the benchmarks: recovery, up to 300 nodes, comparisons with 
 docs: ## regenerate the OpenAPI document and the references for commands, job fields, Compose keys and metrics
 	UPDATE_GOLDEN=1 go test -count=1 -run '^(TestOpenAPI|TestJobFieldsPage)$$' ./api/rest
 	UPDATE_GOLDEN=1 go test -count=1 -run '^TestTable$$' ./cmd/orch/compose
-	UPDATE_GOLDEN=1 go test -count=1 -run '^(TestDocs|TestMetricsAreDocumented)$$' ./cmd/orch/commands ./cmd/orch/internal/agentcmd
-	UPDATE_GOLDEN=1 go test -count=1 -run '^TestFamiliesAreDocumented$$' ./peer/internal/monitor/metrics
+	UPDATE_GOLDEN=1 go test -count=1 -run '^(TestDocs|TestMetricsAreDocumented)$$' ./cmd/orch/commands ./cmd/orch/commands/agent
+	UPDATE_GOLDEN=1 go test -count=1 -run '^TestFamiliesAreDocumented$$' ./peer/monitor/metrics
 
 clean: ## remove build output
 	rm -rf bin dist .cache .ci/client/orch

@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/deploys"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/state"
 )
 
 // BeFound lets machines that have the token find this node on the local network, while it is ready.

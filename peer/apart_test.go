@@ -1,6 +1,6 @@
 package peer_test
 
-// This file tests anti-affinity groups. Package datatest has the cases with data.
+// This file tests anti-affinity groups. Package year has the cases with data.
 
 import (
 	"errors"

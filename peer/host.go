@@ -20,8 +20,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip/transport/p2p"
 	"github.com/exitae337/orchestergo/gossip/transport/pathmtu"
 	"github.com/exitae337/orchestergo/gossip/transport/tunnel"
-	"github.com/exitae337/orchestergo/peer/internal/rpc"
-	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/rpc"
+	"github.com/exitae337/orchestergo/peer/state"
 )
 
 // openLinks opens the node's ways to the others, and notes the port in cfg. A node in virtual time brings its host,

@@ -11,7 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer"
-	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/rpc"
 )
 
 // Hundreds of nodes behind one address can connect at once, and again after their connections were

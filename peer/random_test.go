@@ -25,7 +25,7 @@ var scheduleRoom = api.Resources{CPUs: 6000, Memory: 8 << 30}
 // ORCH_BUBBLE_SEED is the first seed, and ORCH_BUBBLE_RUNS is how many seeds run; with only the
 // first of them set, one seed runs, and with neither, none. A seed always makes the same schedule, at the same virtual
 // times. But the order in which goroutines run differs, so it may take some runs to see a failure
-// again. (scenarios/sim repeats its runs exactly. This test runs the real program, with its disks.)
+// again. (scenarios/tests/sim repeats its runs exactly. This test runs the real program, with its disks.)
 func TestClusterRandom(t *testing.T) {
 	first, runs := uint64(1), 0
 	if n, err := strconv.ParseUint(os.Getenv("ORCH_BUBBLE_SEED"), 10, 64); err == nil {

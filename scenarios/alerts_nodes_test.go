@@ -17,7 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/lab"
-	"github.com/exitae337/orchestergo/scenarios/releasetest"
+	"github.com/exitae337/orchestergo/scenarios/tests/releasetest"
 )
 
 // Each test here causes an alert about a node, sees it on another node, types the command that it names, and sees it end. A wrong clock

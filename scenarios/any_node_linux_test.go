@@ -11,8 +11,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/scenarios/historytest"
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/tests/historytest"
 )
 
 // TestRetriesDuringAStall stops an agent for so long that the others close its connections. The requests that it then finds in its

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/scenarios/lab"
-	"github.com/exitae337/orchestergo/scenarios/releasetest"
+	"github.com/exitae337/orchestergo/scenarios/tests/releasetest"
 )
 
 // TestNewColumnsGoToTheEnd compares the headers of lists with those of the latest release, since scripts take

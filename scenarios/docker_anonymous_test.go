@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/exitae337/orchestergo/scenarios/releasetest"
+	"github.com/exitae337/orchestergo/scenarios/tests/releasetest"
 )
 
-// anonymousProject has each kind of anonymous storage. The images are those of package difftest: "state" has the VOLUME /w/state, and
+// anonymousProject has each kind of anonymous storage. The images are those of package compose: "state" has the VOLUME /w/state, and
 // "nested" has /w/data/db.
 const anonymousProject = `name: shop
 x-service: &service

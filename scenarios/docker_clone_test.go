@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/exitae337/orchestergo/scenarios/releasetest"
+	"github.com/exitae337/orchestergo/scenarios/tests/releasetest"
 )
 
 // dbLine runs a task that adds a line to a file in the volume data at each start, and prints how many the file has.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios/difftest"
+	"github.com/exitae337/orchestergo/scenarios/tests/compose"
 )
 
 var (
@@ -20,7 +20,7 @@ var (
 )
 
 // TestSameAsDockerCompose runs generated projects and commands with orch compose on three machines, and with Docker Compose on a fourth.
-// Package difftest describes what it compares.
+// Package compose describes what it compares.
 func TestSameAsDockerCompose(t *testing.T) {
 	seeds := chosenDiffSeeds(t)
 	parallelLong(t)
@@ -32,9 +32,9 @@ func TestSameAsDockerCompose(t *testing.T) {
 	reference.must("mkdir $HOME/.docker && ln -s " + plugins + " $HOME/.docker/cli-plugins && docker compose version")
 
 	// The agents keep the default profile. With the fast one, they take each other for dead when the cores are busy.
-	first := net.machine(difftest.FirstNode, "203.0.113.1/24")
+	first := net.machine(compose.FirstNode, "203.0.113.1/24")
 	first.agent(ctx, "orch start --allow host-mounts --api 203.0.113.1:7070")
-	nodes := []difftest.Machine{first.forDiff(busybox)}
+	nodes := []compose.Machine{first.forDiff(busybox)}
 	for i, allowance := range []string{"host-mounts", "privileged"} {
 		m := net.machine(fmt.Sprint("m", i+2), fmt.Sprintf("203.0.113.%d/24", i+2))
 		m.agent(ctx, "orch join 203.0.113.1 --token-file - --allow "+allowance, first.types(ctx, "orch token").stdout)
@@ -45,7 +45,7 @@ func TestSameAsDockerCompose(t *testing.T) {
 	token := strings.TrimSpace(first.types(ctx, "orch token --api").stdout)
 	laptop.env = append(laptop.env, "ORCH_API=https://203.0.113.1:7070", "ORCH_TOKEN="+token)
 
-	difftest.Run(t, reference.forDiff(busybox), laptop.forDiff(busybox), nodes, seeds)
+	compose.Run(t, reference.forDiff(busybox), laptop.forDiff(busybox), nodes, seeds)
 }
 
 func chosenDiffSeeds(t *testing.T) []uint64 {
@@ -60,7 +60,7 @@ func chosenDiffSeeds(t *testing.T) []uint64 {
 		seeds = append(seeds, seed)
 	}
 	if *diffDefault {
-		seeds = append(seeds, difftest.DefaultSeeds...)
+		seeds = append(seeds, compose.DefaultSeeds...)
 	}
 
 	if len(seeds) == 0 {
@@ -78,7 +78,7 @@ func needBusyboxAndCompose(t *testing.T) (busybox []byte, plugins string) {
 		missing = t.Fatal
 	}
 
-	busybox, err := difftest.FindBusybox()
+	busybox, err := compose.FindBusybox()
 	if err != nil {
 		missing(err)
 	}
@@ -89,10 +89,10 @@ func needBusyboxAndCompose(t *testing.T) (busybox []byte, plugins string) {
 	return busybox, filepath.Join(installation.Dir, "cli-plugins")
 }
 
-// forDiff imports the images of package difftest, and returns the machine in the form that this package takes.
-func (m *machine) forDiff(busybox []byte) difftest.Machine {
+// forDiff imports the images of package compose, and returns the machine in the form that this package takes.
+func (m *machine) forDiff(busybox []byte) compose.Machine {
 	m.t.Helper()
-	converted := difftest.Machine{Name: m.name, Engine: m.Client(), Root: filepath.Join("/proc", m.PID(), "root"), Shell: m.shell}
+	converted := compose.Machine{Name: m.name, Engine: m.Client(), Root: filepath.Join("/proc", m.PID(), "root"), Shell: m.shell}
 	must(m.t, converted.ImportImages(m.t.Context(), busybox))
 	return converted
 }

@@ -32,7 +32,7 @@ func restartAgent(ctx context.Context, lab *lab.Lab, n *lab.Node) error {
 
 // takesOver runs a task that writes rows to a volume with copies, and loses its machine, or only the agent there. The task has
 // to come back by itself, with all rows up to the moment that orch ps names, and after the earlier one has ended. When the machine is
-// back, it keeps the later rows in a volume of its own. Package datatest checks in virtual time how long that takes.
+// back, it keeps the later rows in a volume of its own. Package year checks in virtual time how long that takes.
 func takesOver(t *testing.T, lose func(context.Context, testing.TB, *lab.Lab,
 	*lab.Node), mend func(context.Context, *lab.Lab, *lab.Node) error) {
 	parallelQuiet(t) // on a busy machine, the rows do not end within a second of the moment

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios/releasetest"
+	"github.com/exitae337/orchestergo/scenarios/tests/releasetest"
 )
 
 // pythonImage is the base image of BenchmarkOneLineDeploy. The host's own engine has to have it.

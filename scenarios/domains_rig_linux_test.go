@@ -22,7 +22,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage/loadgen"
 )
 
-var pebbleBinary = sync.OnceValues(func() (string, error) { return build("pebble", "./internal/pebble") })
+var pebbleBinary = sync.OnceValues(func() (string, error) { return build("pebble", "./tests/rig/pebble") })
 
 // outsideAddress is that of the machine with the authority, the DNS server and the clients.
 const outsideAddress = "203.0.113.99"

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/tests/systemd/systemdtest"
 )
 
 const (

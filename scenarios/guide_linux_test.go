@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
+	"github.com/exitae337/orchestergo/scenarios/tests/systemd/systemdtest"
 )
 
 // A guide is a page of the manual that a test follows as a reader would. It saves each block with a title as that file, and types the

@@ -68,7 +68,7 @@ func usage(b testing.TB, pids []int) (sum lab.Usage) {
 // startBare starts the processes of command bare, and returns when each is connected to all others.
 func startBare(ctx context.Context, b *testing.B) (pids []int) {
 	b.Helper()
-	binary, err := build("bare", "./bare")
+	binary, err := build("bare", "./tests/nodes/bare")
 	must(b, err)
 	dir := b.TempDir()
 	seed := ""

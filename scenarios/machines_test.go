@@ -17,7 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/scenarios/lab"
-	"github.com/exitae337/orchestergo/scenarios/releasetest"
+	"github.com/exitae337/orchestergo/scenarios/tests/releasetest"
 )
 
 // A machine is like a new rented server: it has a name, addresses and a docker engine of its own,

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/scenarios/lab"
-	"github.com/exitae337/orchestergo/scenarios/releasetest"
+	"github.com/exitae337/orchestergo/scenarios/tests/releasetest"
 )
 
 // The two sides of a comparison.

@@ -20,7 +20,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"github.com/exitae337/orchestergo/scenarios/contract"
+	"github.com/exitae337/orchestergo/scenarios/tests/contract"
 )
 
 var randomCount = flag.Int("requests.random", 0, "how many random requests TestRequests sends")

@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/exitae337/orchestergo/scenarios/contract"
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/tests/contract"
 )
 
 // TestRequests sends bad and random requests to a node, and checks every answer against the node's

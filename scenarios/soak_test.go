@@ -13,8 +13,8 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/scenarios/internal/soak"
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/tests/nodes/soak"
 )
 
 // The flags of TestSoak, which make soak sets. Without -soak.over the test is skipped.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
 	"github.com/exitae337/orchestergo/scenarios/lab"
+	"github.com/exitae337/orchestergo/scenarios/tests/systemd/systemdtest"
 )
 
 // These tests show that nodes tell the shutdown of a host from a restart of its agent. The tests of

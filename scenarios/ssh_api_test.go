@@ -3,8 +3,8 @@ package scenarios_test
 import (
 	"testing"
 
-	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
-	"github.com/exitae337/orchestergo/scenarios/releasetest"
+	"github.com/exitae337/orchestergo/scenarios/tests/releasetest"
+	"github.com/exitae337/orchestergo/scenarios/tests/systemd/systemdtest"
 )
 
 // TestAPIOverSSH uses a node from a laptop that reaches only its sshd.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
-	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
-	"github.com/exitae337/orchestergo/scenarios/releasetest"
+	"github.com/exitae337/orchestergo/scenarios/tests/releasetest"
+	"github.com/exitae337/orchestergo/scenarios/tests/systemd/systemdtest"
 )
 
 // agentPID expands to the process of the agent on a machine with systemd.

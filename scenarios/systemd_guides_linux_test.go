@@ -11,7 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/volumes/volumetest"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
+	"github.com/exitae337/orchestergo/scenarios/tests/systemd/systemdtest"
 )
 
 // TestGuideToDeploying follows deploy.md. The application is the program tiny, and its migration writes a row to the database.

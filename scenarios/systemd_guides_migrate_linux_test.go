@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/peer/volumes/volumetest"
-	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
+	"github.com/exitae337/orchestergo/scenarios/tests/systemd/systemdtest"
 )
 
 // The two examples of from-compose.md.

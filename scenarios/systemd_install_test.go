@@ -13,8 +13,8 @@ import (
 
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage"
-	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
-	"github.com/exitae337/orchestergo/scenarios/releasetest"
+	"github.com/exitae337/orchestergo/scenarios/tests/releasetest"
+	"github.com/exitae337/orchestergo/scenarios/tests/systemd/systemdtest"
 )
 
 // A fleet is a laptop that has orch, and three servers that have only Docker and the image tiny.

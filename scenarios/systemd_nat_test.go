@@ -3,7 +3,7 @@ package scenarios_test
 import (
 	"testing"
 
-	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
+	"github.com/exitae337/orchestergo/scenarios/tests/systemd/systemdtest"
 )
 
 // TestInstallBehindNAT adds a server, and a machine in another home, to a cluster at home. Firewalls stand in for the routers: nobody can

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
+	"github.com/exitae337/orchestergo/scenarios/tests/systemd/systemdtest"
 )
 
 // limitSSH makes m refuse the sixth connection to sshd in 30 seconds, as ufw limit does. The first rule only counts.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
+	"github.com/exitae337/orchestergo/scenarios/tests/systemd/systemdtest"
 )
 
 // awaitHint repeats a line until it prints a match of pattern, and returns that with the name of m in place of NODE.

@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage/loadgen"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
-	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
+	"github.com/exitae337/orchestergo/scenarios/tests/systemd/systemdtest"
 )
 
 // A trafficEvent is something that happens to a fleet while clients use the service web.

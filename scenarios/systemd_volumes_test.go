@@ -6,7 +6,7 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/volumes/volumetest"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios/internal/systemdtest"
+	"github.com/exitae337/orchestergo/scenarios/tests/systemd/systemdtest"
 )
 
 // TestVolumeRecipesAndBackups follows the manual's page on volumes with a PostgreSQL on three servers, and then backs up their cluster.

@@ -24,7 +24,7 @@ var flagLibraries = []string{"github.com/spf13/cobra", "github.com/spf13/pflag"}
 // commandSupport are the packages that may use flagLibraries, besides the command packages. All others below cmd/orch are libraries.
 var commandSupport = []string{orch, commandTable, internal + "cli", internal + "clitest", internal + "machine"}
 
-func isCommandPackage(path string) bool { return within(path, orch) && strings.HasSuffix(path, "cmd") }
+func isCommandPackage(path string) bool { return strings.HasPrefix(path, commandTable+"/") }
 
 // checkCommandImports returns the imports by which p ties commands to each other, or a library to the command line.
 func checkCommandImports(p pkg) (faults []string) {
@@ -47,7 +47,7 @@ func checkCommandImports(p pkg) (faults []string) {
 		switch {
 		case isLibrary && slices.Contains(flagLibraries, path):
 			refuse(path, "a library takes values, not flags")
-		case p.ImportPath == internal+"cli" && path == internal+"agent":
+		case p.ImportPath == internal+"cli" && path == orch+"/agent":
 			refuse(path, "every command would depend on the whole node")
 		}
 	}
@@ -85,7 +85,7 @@ func checkFile(path string, file *ast.File, report func(at ast.Node, fault strin
 		switch n := node.(type) {
 		case *ast.CompositeLit:
 			if !mayDefineCommands && n.Type != nil && gotypes.ExprString(n.Type) == "cobra.Command" {
-				report(n, `a package that defines commands needs a name that ends in "cmd"`)
+				report(n, "a package that defines commands belongs below cmd/orch/commands")
 			}
 		case *ast.CallExpr:
 			if printsToStderr(n) {

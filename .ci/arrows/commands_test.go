@@ -16,14 +16,14 @@ func wantFault(t *testing.T, what string, faults []string, want string) {
 
 func TestCommandImports(t *testing.T) {
 	for _, tt := range []struct{ from, to, want string }{
-		{internal + "jobcmd", "github.com/spf13/cobra", ""},
-		{internal + "jobcmd", internal + "deploy", ""},
-		{commandTable, internal + "jobcmd", ""},
-		{internal + "deploy", "github.com/spf13/cobra", "a library takes values"},
+		{commandTable + "/job", "github.com/spf13/cobra", ""},
+		{commandTable + "/job", orch + "/compose/deploy", ""},
+		{commandTable, commandTable + "/job", ""},
+		{orch + "/compose/deploy", "github.com/spf13/cobra", "a library takes values"},
 		{orch + "/compose", "github.com/spf13/pflag", "a library takes values"},
-		{internal + "composecmd", internal + "jobcmd", "move the shared code"},
-		{internal + "cli", internal + "jobcmd", "move the shared code"},
-		{internal + "cli", internal + "agent", "the whole node"},
+		{commandTable + "/compose", commandTable + "/job", "move the shared code"},
+		{internal + "cli", commandTable + "/job", "move the shared code"},
+		{internal + "cli", orch + "/agent", "the whole node"},
 	} {
 		p := pkg{ImportPath: tt.from, Imports: []string{tt.to}, Deps: []string{tt.to}}
 		wantFault(t, tt.from+" on "+tt.to, checkCommandImports(p), tt.want)
@@ -32,18 +32,18 @@ func TestCommandImports(t *testing.T) {
 
 func TestCommandSource(t *testing.T) {
 	for _, tt := range []struct{ pkg, code, want string }{
-		{"jobcmd", `c := &cobra.Command{}; c.RunE = run`, ""},
-		{"jobcmd", `fmt.Fprintln(env.Stdout); env.Report().Warnf("x")`, ""},
-		{"cli", `c := &cobra.Command{}`, `ends in "cmd"`},
-		{"cli", `run := c.RunE`, "read or replace RunE"},
-		{"jobcmd", `c.RunE = wrap(c.RunE)`, "read or replace RunE"},
-		{"jobcmd", `c := &cobra.Command{RunE: a}; c.RunE = b`, "read or replace RunE"},
-		{"deploy", `fmt.Fprintf(p.env.Stderr, "x")`, "to stderr"},
-		{"jobcmd", `io.WriteString(c.ErrOrStderr(), "x")`, "to stderr"},
-		{"jobcmd", `os.Stderr.WriteString("x")`, "to stderr"},
-		{"jobcmd", `c.PrintErrln("x")`, "to stderr"},
+		{"commands/job", `c := &cobra.Command{}; c.RunE = run`, ""},
+		{"commands/job", `fmt.Fprintln(env.Stdout); env.Report().Warnf("x")`, ""},
+		{"internal/cli", `c := &cobra.Command{}`, "belongs below cmd/orch/commands"},
+		{"internal/cli", `run := c.RunE`, "read or replace RunE"},
+		{"commands/job", `c.RunE = wrap(c.RunE)`, "read or replace RunE"},
+		{"commands/job", `c := &cobra.Command{RunE: a}; c.RunE = b`, "read or replace RunE"},
+		{"compose/deploy", `fmt.Fprintf(p.env.Stderr, "x")`, "to stderr"},
+		{"commands/job", `io.WriteString(c.ErrOrStderr(), "x")`, "to stderr"},
+		{"commands/job", `os.Stderr.WriteString("x")`, "to stderr"},
+		{"commands/job", `c.PrintErrln("x")`, "to stderr"},
 	} {
-		p := pkg{ImportPath: internal + tt.pkg, Dir: t.TempDir(), GoFiles: []string{"f.go"}}
+		p := pkg{ImportPath: orch + "/" + tt.pkg, Dir: t.TempDir(), GoFiles: []string{"f.go"}}
 		if err := os.WriteFile(filepath.Join(p.Dir, "f.go"), []byte("package p\nfunc f() {"+tt.code+"}"), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -28,16 +28,16 @@ var (
 
 	// A node.
 	state    = newLayer("state", "peer/...", "bidding/auctions").on(core, links, streams)
-	loop     = newLayer("loop", "peer/internal/loop").on(state)
+	loop     = newLayer("loop", "peer/loop").on(state)
 	volumes  = newLayer("volumes", "peer/volumes").on(state, transfer)
-	network  = newLayer("network", "peer/internal/network/...").on(state)
-	monitor  = newLayer("monitor", "peer/internal/monitor/...").on(network)
-	requests = newLayer("requests", "peer/internal/requests").on(monitor)
+	network  = newLayer("network", "peer/network/...").on(state)
+	monitor  = newLayer("monitor", "peer/monitor/...").on(network)
+	requests = newLayer("requests", "peer/requests/...").on(monitor)
 	node     = newLayer("node", "peer").on(loop, volumes, requests)
 
 	// Programs. The lab sees nodes only from outside, and the simulator only their core.
 	lab       = newLayer("lab", "scenarios/...").on(httpAPI, auction, links)
-	simulator = newLayer("simulator", "scenarios/sim/...").on(core)
+	simulator = newLayer("simulator", "scenarios/tests/sim/...").on(core)
 	commands  = newLayer("commands", "cmd/...").on(node, drivers, lab)
 
 	// Only tests import these packages, and those whose names end in "test".

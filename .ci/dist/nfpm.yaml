@@ -14,7 +14,7 @@ description: |-
 # /etc/orch/env is not a file of the package, so that no upgrade, removal or purge touches it.
 contents:
   - {src: "${PROGRAMS}/linux/${ARCH}", dst: /usr/bin/orch, expand: true, file_info: {mode: 0755}}
-  - {src: cmd/orch/internal/agentcmd/orch.service, dst: /usr/lib/systemd/system/orch.service, file_info: &plain {mode: 0644}}
+  - {src: cmd/orch/commands/agent/orch.service, dst: /usr/lib/systemd/system/orch.service, file_info: &plain {mode: 0644}}
   - {dst: /etc/orch, type: dir, file_info: {mode: 0700}}
   - {src: .ci/dist/needrestart.conf, dst: /etc/needrestart/conf.d/orch.conf, type: config|noreplace, packager: deb, file_info: *plain}
   - {src: "${PROGRAMS}/orch.bash", dst: /usr/share/bash-completion/completions/orch, expand: true, file_info: *plain}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
-	"github.com/exitae337/orchestergo/scenarios/releasetest"
+	"github.com/exitae337/orchestergo/scenarios/tests/releasetest"
 )
 
 // A sandbox is where the tests of a group run: inside the namespaces of an engine that was started for the group, where that engine

@@ -60,7 +60,7 @@ var groups = []group{
 		name: "clusters", target: "test-all", cached: true, background: true,
 		about: "commands and data on virtual clusters, and the simulator's scripts",
 		owns: func(t test) bool {
-			return t.in("scenarios/sim", "scenarios/datatest") || t.in("cmd/orch/commands") && t.uses["peertest.Test"]
+			return t.in("scenarios/tests/sim", "scenarios/tests/year") || t.in("cmd/orch/commands") && t.uses["peertest.Test"]
 		},
 	},
 	{
@@ -82,7 +82,7 @@ var groups = []group{
 		name: "systemd", target: "test-all", about: "machines with systemd and sshd: packages, installing and upgrading",
 		flags: []string{"-parallel=3"}, // each test keeps several machines busy
 		owns: func(t test) bool {
-			return t.uses["systemdtest.New"] || t.in("scenarios/internal/systemdtest") || needsPostgres(t)
+			return t.uses["systemdtest.New"] || t.in("scenarios/tests/systemd/systemdtest") || needsPostgres(t)
 		},
 	},
 	{
@@ -93,12 +93,12 @@ var groups = []group{
 	},
 	{
 		name: "servers", target: "test-all", about: "the proxy of domains with uWSGI, gunicorn and nginx",
-		owns: func(t test) bool { return t.in("peer/internal/network/httpproxy") && t.uses["startServer"] },
+		owns: func(t test) bool { return t.in("peer/network/httpproxy") && t.uses["startServer"] },
 	},
 	{
 		name: "page", target: "test-all",
 		about: "the dashboard in Chromium, also with 30 real nodes, and with 1,000 lines a second for a minute",
-		owns:  func(t test) bool { return t.in("scenarios/e2e") },
+		owns:  func(t test) bool { return t.in("scenarios/tests/browser") },
 		flags: []string{"-page.full"},
 	},
 	{
@@ -150,10 +150,10 @@ var groups = []group{
 // longest come first, so that none runs alone at the end. Those that mostly wait come next, so that
 // they do it while the cores have other work.
 var slow = []string{
-	"scenarios/datatest", "peer", "peer/internal/loop", "peer/internal/requests", "peer/internal/monitor", "peer/internal/network",
+	"scenarios/tests/year", "peer", "peer/loop", "peer/requests", "peer/monitor", "peer/network",
 	"runtime/fence", "peer/volumes/replicate", "runtime/process", "gossip/replica", "gossip/presence", "runtime/docker", "gossip/discover",
-	"gossip/transport/routes", "peer/volumes/snapshot", "scenarios/sim",
-	"peer/volumes/migrate", "peer/volumes/internal/dirsync", "gossip/transport/tunnel", "peer/internal/network/mesh", "peer/internal/images", "runtime",
+	"gossip/transport/routes", "peer/volumes/snapshot", "scenarios/tests/sim",
+	"peer/volumes/migrate", "peer/volumes/internal/dirsync", "gossip/transport/tunnel", "peer/network/mesh", "peer/images", "runtime",
 }
 
 // createNetworks are the packages whose tests call testkit.EnterNetwork or testkit.NeedNetwork.
@@ -169,10 +169,10 @@ func smoke(t test) bool {
 
 // runsLong reports whether t is among the tests that would take the most of make test's time.
 func runsLong(t test) bool {
-	return t.is("scenarios/sim", "TestBugsAreCaught", "TestShrink", "TestPromises") ||
-		t.is("scenarios/datatest", "TestReceiverIsToldOfHalfAnHourOfShortOutages") ||
+	return t.is("scenarios/tests/sim", "TestBugsAreCaught", "TestShrink", "TestPromises") ||
+		t.is("scenarios/tests/year", "TestReceiverIsToldOfHalfAnHourOfShortOutages") ||
 		t.is("peer", "TestClusterThirty", "TestClusterJoinWhilePlacing", "TestClusterBadLinks") ||
-		t.is("peer/internal/loop", "TestClusterQuietHour", "TestClusterSchedule")
+		t.is("peer/loop", "TestClusterQuietHour", "TestClusterSchedule")
 }
 
 // slowToLink reports whether make quick leaves t out because of the linker, which takes most of its time. Package commands stays, since
@@ -197,7 +197,7 @@ func needsEngine(t test) bool { return t.uses["dockertest.Client"] || t.uses["do
 func needsPostgres(t test) bool { return t.in("scenarios") && t.uses["volumetest.Postgres"] }
 
 // unraced are packages whose tests take long under the race detector, and share nothing between goroutines.
-var unraced = []string{"gossip", "peer/core", "scenarios/sim"}
+var unraced = []string{"gossip", "peer/core", "scenarios/tests/sim"}
 
 // raceable reports whether the race detector should see t. It may crash when timers of a synctest
 // bubble fire on several threads (go.dev/issue/78156); TestNoDataRaces in scenarios has it see

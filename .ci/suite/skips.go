@@ -23,7 +23,7 @@ var expectedSkips = []string{
 
 	// What a machine of CI may lack, even for root.
 	`^api/rest \S+: no IPv6 on loopback`,
-	`^cmd/orch/internal/agentcmd \S+: no systemd here$`,
+	`^cmd/orch/commands/agent \S+: no systemd here$`,
 	`^runtime/process \S+: only who has CAP_SYS_(RESOURCE|NICE) `,
 }
 

@@ -120,7 +120,7 @@ func TestIsConcurrent(t *testing.T) {
 
 func TestAffected(t *testing.T) {
 	carry := test{pkg: "scenarios", name: "TestDockerCarry", file: "scenarios/docker_replicas_test.go"}
-	page := test{pkg: "scenarios/e2e", name: "TestShell", file: "scenarios/e2e/shell_test.go"}
+	page := test{pkg: "scenarios/tests/browser", name: "TestShell", file: "scenarios/tests/browser/shell_test.go"}
 	for _, c := range []struct {
 		test    test
 		changed string
@@ -131,7 +131,7 @@ func TestAffected(t *testing.T) {
 		{carry, "peer/volumes/migrate/send_test.go", false},
 		{carry, "scenarios/nat_linux_test.go", false},
 		{carry, "bidding/auction.go", false},
-		{page, "scenarios/e2e/testdata/page.golden", true},
+		{page, "scenarios/tests/browser/testdata/page.golden", true},
 	} {
 		if got := affected(c.test, []string{c.changed}); got != c.want {
 			t.Errorf("%s after a change of %s: got %t, want %t", c.test.name, c.changed, got, c.want)

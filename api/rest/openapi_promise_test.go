@@ -18,7 +18,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/api/testkit"
-	"github.com/exitae337/orchestergo/scenarios/contract"
+	"github.com/exitae337/orchestergo/scenarios/tests/contract"
 )
 
 var readDocument = sync.OnceValues(func() (*contract.Document, error) {

@@ -15,7 +15,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/addresses/lan"
 	"github.com/exitae337/orchestergo/peer/core/addresses"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 

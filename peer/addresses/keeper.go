@@ -18,8 +18,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/alerts"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/peer/internal/rpc"
-	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/rpc"
+	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 

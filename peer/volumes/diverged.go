@@ -13,9 +13,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
-	"github.com/exitae337/orchestergo/peer/internal/events"
-	"github.com/exitae337/orchestergo/peer/internal/rpc"
-	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/rpc"
+	"github.com/exitae337/orchestergo/peer/state"
+	"github.com/exitae337/orchestergo/peer/state/events"
 	"github.com/exitae337/orchestergo/peer/volumes/aside"
 	"github.com/exitae337/orchestergo/runtime"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/effect"
-	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/rpc"
 	"github.com/exitae337/orchestergo/peer/volumes/replicate"
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
 )

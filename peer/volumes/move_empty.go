@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/rpc"
 )
 
 // checkVolumesArrive fails if the task has data in a volume that no node sends, and that a user has not restored on the target.

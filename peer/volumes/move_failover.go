@@ -10,8 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/peer/internal/rpc"
-	"github.com/exitae337/orchestergo/peer/internal/state"
+	"github.com/exitae337/orchestergo/peer/rpc"
+	"github.com/exitae337/orchestergo/peer/state"
 )
 
 // failOverToCopy restarts a task from the best copy of its volumes, because the node with the live data is unreachable. If

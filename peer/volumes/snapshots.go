@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/internal/rpc"
+	"github.com/exitae337/orchestergo/peer/rpc"
 )
 
 // This file serves requests about the earlier snapshots that the copies on this node keep.

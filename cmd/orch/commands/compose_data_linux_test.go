@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
 
-// The seeded comparisons with Docker Compose, and the years of package datatest, have found these cases.
+// The seeded comparisons with Docker Compose, and the years of package year, have found these cases.
 
 func TestChangedBatchServiceStartsAfterStop(t *testing.T) {
 	const file = "\nservices: {import: {image: 'import:%d', deploy: {mode: replicated-job}}}"

@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/job"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobcmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
 
@@ -35,7 +35,7 @@ func report(ctx context.Context, env *console.Env, cmd *cobra.Command, err error
 			printError(env, cmd, one)
 		}
 	}
-	if jobcmd.RunsCommand(cmd) && !errors.As(all[0], new(exit.Status)) {
+	if job.RunsCommand(cmd) && !errors.As(all[0], new(exit.Status)) {
 		return exit.NoExec
 	}
 	return exit.Code(all[0])

@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/exitae337/orchestergo/cmd/orch/commands/deploy"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/job"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/deploycmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobcmd"
 )
 
 const (
@@ -29,8 +29,8 @@ const (
 // Those of orch hold for all commands.
 var flagHints = map[string]map[string]string{
 	"orch":                {"H": hintAPI, "host": hintAPI},
-	"orch apply":          jobcmd.ApplyFlagHints,
-	"orch deploy":         deploycmd.ComposeFlagHints,
+	"orch apply":          job.ApplyFlagHints,
+	"orch deploy":         deploy.ComposeFlagHints,
 	"orch events":         {"format": "use -o ndjson to print each event as a line of JSON"},
 	"orch exec":           {"detach-keys": hintDetachKeys},
 	"orch inspect":        {"f": hintFormat, "s": hintSize, "size": hintSize},
@@ -39,10 +39,10 @@ var flagHints = map[string]map[string]string{
 	"orch node rm":        {"f": "use --yes to skip the confirmation", "force": "use --yes to skip the confirmation"},
 	"orch ps":             {"n": hintNewest, "last": hintNewest, "l": hintNewest, "latest": hintNewest, "s": hintSize, "size": hintSize},
 	"orch restart":        {"s": hintSignal, "signal": hintSignal},
-	"orch run":            jobcmd.DockerFlagHints,
+	"orch run":            job.DockerFlagHints,
 	"orch stats":          {"a": hintStats, "all": hintStats},
 	"orch stop":           {"s": hintSignal, "signal": hintSignal},
-	"orch update":         jobcmd.UpdateFlagHints(),
+	"orch update":         job.UpdateFlagHints(),
 	"orch version":        {"f": "use --format TEMPLATE"},
 	"orch volume inspect": {"f": "use --format TEMPLATE"},
 	"orch volume rm":      {"f": hintNeedless, "force": hintNeedless},

@@ -3,22 +3,22 @@ package commands
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/exitae337/orchestergo/cmd/orch/internal/agentcmd"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/agent"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/cluster"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/context"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/deploy"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/host"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/image"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/job"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/lab"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/monitor"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/network"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/node"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/secret"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/volume"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/clustercmd"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/composecmd"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/contextcmd"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/deploycmd"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/hostcmd"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/imagecmd"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/jobcmd"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/labcmd"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/monitorcmd"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/netcmd"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/nodecmd"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/secretcmd"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/volumecmd"
 )
 
 // newRoot makes the command orch. It has the table of commands, in which each has a line.
@@ -61,90 +61,90 @@ func newRoot(env *console.Env) *cobra.Command {
 		}
 	}
 	group("common", "Common commands:",
-		cli.ForThisMachine(agentcmd.NewStartCommand(env)),
-		cli.ForThisMachine(agentcmd.NewJoinCommand(env)),
-		nodecmd.NewNodesCommand(env),
-		hostcmd.NewInstallCommand(env, env.Version),
-		deploycmd.NewCommand(env),
-		jobcmd.NewRunCommand(env),
-		jobcmd.NewApplyCommand(env),
-		jobcmd.NewPsCommand(env),
-		jobcmd.NewLogsCommand(env),
-		jobcmd.NewExecCommand(env),
-		monitorcmd.NewStatusCommand(env),
-		jobcmd.NewRollbackCommand(env),
-		jobcmd.NewRemoveCommand(env),
-		monitorcmd.NewUICommand(env),
+		cli.ForThisMachine(agent.NewStartCommand(env)),
+		cli.ForThisMachine(agent.NewJoinCommand(env)),
+		node.NewNodesCommand(env),
+		host.NewInstallCommand(env, env.Version),
+		deploy.NewCommand(env),
+		job.NewRunCommand(env),
+		job.NewApplyCommand(env),
+		job.NewPsCommand(env),
+		job.NewLogsCommand(env),
+		job.NewExecCommand(env),
+		monitor.NewStatusCommand(env),
+		job.NewRollbackCommand(env),
+		job.NewRemoveCommand(env),
+		monitor.NewUICommand(env),
 	)
 	group("jobs", "Jobs and projects:",
-		composecmd.NewCommand(env),
-		jobcmd.NewProjectsCommand(env),
-		jobcmd.NewJobsCommand(env),
-		jobcmd.NewJobCommand(env),
-		jobcmd.NewUpdateCommand(env),
-		jobcmd.NewPromoteCommand(env),
-		jobcmd.NewHistoryCommand(env),
-		jobcmd.NewScaleCommand(env),
-		jobcmd.NewStopCommand(env),
-		jobcmd.NewRestartCommand(env),
-		jobcmd.NewMoveCommand(env),
-		jobcmd.NewWaitCommand(env),
-		clustercmd.NewRecoverCommand(env),
+		compose.NewCommand(env),
+		job.NewProjectsCommand(env),
+		job.NewJobsCommand(env),
+		job.NewJobCommand(env),
+		job.NewUpdateCommand(env),
+		job.NewPromoteCommand(env),
+		job.NewHistoryCommand(env),
+		job.NewScaleCommand(env),
+		job.NewStopCommand(env),
+		job.NewRestartCommand(env),
+		job.NewMoveCommand(env),
+		job.NewWaitCommand(env),
+		cluster.NewRecoverCommand(env),
 	)
 	group("data", "Data, images and secrets:",
-		volumecmd.NewVolumeCommand(env),
-		jobcmd.NewCopyCommand(env),
-		imagecmd.NewImageCommand(env),
-		secretcmd.NewSecretCommand(env),
-		secretcmd.NewLoginCommand(env),
-		secretcmd.NewLogoutCommand(env),
+		volume.NewVolumeCommand(env),
+		job.NewCopyCommand(env),
+		image.NewImageCommand(env),
+		secret.NewSecretCommand(env),
+		secret.NewLoginCommand(env),
+		secret.NewLogoutCommand(env),
 	)
 	group("network", "Networking:",
-		netcmd.NewServicesCommand(env),
-		netcmd.NewNetworkCommand(env),
-		netcmd.NewDomainCommand(env),
-		netcmd.NewAddressCommand(env),
-		netcmd.NewPortForwardCommand(env),
+		network.NewServicesCommand(env),
+		network.NewNetworkCommand(env),
+		network.NewDomainCommand(env),
+		network.NewAddressCommand(env),
+		network.NewPortForwardCommand(env),
 	)
 	group("monitor", "Monitoring and troubleshooting:",
-		monitorcmd.NewInspectCommand(env),
-		jobcmd.NewExplainCommand(env),
-		monitorcmd.NewEventsCommand(env),
-		monitorcmd.NewStatsCommand(env),
-		monitorcmd.NewCheckCommand(env),
-		monitorcmd.NewNotifyCommand(env),
+		monitor.NewInspectCommand(env),
+		job.NewExplainCommand(env),
+		monitor.NewEventsCommand(env),
+		monitor.NewStatsCommand(env),
+		monitor.NewCheckCommand(env),
+		monitor.NewNotifyCommand(env),
 	)
 	group("cluster", "Cluster management:",
-		nodecmd.NewNodeCommand(env, monitorcmd.NewNodeInspectCommand(env)),
-		hostcmd.NewUpgradeCommand(env, env.Version),
-		hostcmd.NewUninstallCommand(env),
-		nodecmd.NewRebalanceCommand(env),
-		clustercmd.NewClusterCommand(env),
-		clustercmd.NewTokenCommand(env),
-		clustercmd.NewAPITokenCommand(env),
+		node.NewNodeCommand(env, monitor.NewNodeInspectCommand(env)),
+		host.NewUpgradeCommand(env, env.Version),
+		host.NewUninstallCommand(env),
+		node.NewRebalanceCommand(env),
+		cluster.NewClusterCommand(env),
+		cluster.NewTokenCommand(env),
+		cluster.NewAPITokenCommand(env),
 	)
 	group("agent", "Agent on this host:",
-		agentcmd.NewLeaveCommand(env),
-		cli.ForThisMachine(agentcmd.NewSystemdCommand(env)),
+		agent.NewLeaveCommand(env),
+		cli.ForThisMachine(agent.NewSystemdCommand(env)),
 	)
 	group("lab", "Testing and simulation:",
-		cli.ForThisMachine(labcmd.NewLabCommand(env)),
-		cli.ForThisMachine(labcmd.NewScenarioCommand(env, env.Version)),
-		labcmd.NewSimulateCommand(env),
+		cli.ForThisMachine(lab.NewLabCommand(env)),
+		cli.ForThisMachine(lab.NewScenarioCommand(env, env.Version)),
+		lab.NewSimulateCommand(env),
 	)
 	group("orch", "Client:",
-		contextcmd.NewCommand(env),
+		context.NewCommand(env),
 		newVersionCommand(env),
 	)
 	root.AddCommand( // hidden
-		imagecmd.NewImagesCommand(env),
-		agentcmd.NewGatewayCommand(),
-		agentcmd.NewUnfilterCommand(),
-		agentcmd.NewAttendCommand(),
-		labcmd.NewEnclosedCommand(),
-		agentcmd.NewFenceCommand(env),
-		agentcmd.NewReloadCommand(env),
-		cli.ForThisMachine(agentcmd.NewDialStdioCommand(env)),
+		image.NewImagesCommand(env),
+		agent.NewGatewayCommand(),
+		agent.NewUnfilterCommand(),
+		agent.NewAttendCommand(),
+		lab.NewEnclosedCommand(),
+		agent.NewFenceCommand(env),
+		agent.NewReloadCommand(env),
+		cli.ForThisMachine(agent.NewDialStdioCommand(env)),
 	)
 	root.SetCompletionCommandGroupID("orch")
 	addVersionFlag(root, env.Version)
@@ -153,7 +153,7 @@ func newRoot(env *console.Env) *cobra.Command {
 	if c, _, err := root.Find([]string{"completion"}); err == nil { // cobra's accepts any argument
 		cli.Parent(c)
 	}
-	contextcmd.CompleteFlag(env, root)
+	context.CompleteFlag(env, root)
 	cli.RegisterCompletion(env, root)
 	return cli.Parent(root)
 }

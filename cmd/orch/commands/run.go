@@ -1,7 +1,7 @@
 // Package commands has the table of the commands of orch, and runs command lines: [Execute] for the program, and [Run] for tests
 // of whole clusters.
 //
-// The commands are in packages by subject, such as internal/jobcmd and internal/deploycmd. What they share is in internal/cli.
+// The commands are in packages by subject, such as job and deploy, below this one. What they share is in cmd/orch/internal/cli.
 package commands
 
 import (
@@ -15,10 +15,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api/rest"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/composecmd"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/commands/lab"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/labcmd"
 )
 
 // A Call is a command line, with what a process would give it.
@@ -79,16 +79,16 @@ func namesBelow(parent *cobra.Command) []string {
 func Execute(ctx context.Context, env *console.Env, args []string) int {
 	defer env.Logout()
 	root := newRoot(env)
-	root.SetArgs(composecmd.SpellOut(root, joinFlagValues(append([]string{}, args...)))) // nil would mean os.Args
+	root.SetArgs(compose.SpellOut(root, joinFlagValues(append([]string{}, args...)))) // nil would mean os.Args
 	cmd, err := root.ExecuteContextC(ctx)
 
 	if refusal := env.OldServerError(); err != nil && refusal != nil {
 		err = refusal // the command's own errors only follow from it
 	}
-	err = labcmd.PointToLab(ctx, env, cmd, err)
+	err = lab.PointToLab(ctx, env, cmd, err)
 	code := report(ctx, env, cmd, err)
 	if code != exit.Done {
-		labcmd.WarnAfterFailure(env, cmd)
+		lab.WarnAfterFailure(env, cmd)
 	}
 	return code
 }

@@ -4,7 +4,7 @@
 // and a job that is only on internal networks has no egress. An open cluster allows everything, and only counts the [Denials] that
 // isolation would cause.
 //
-// A [Policy] is that decision for all jobs at one time. Package peer/internal/network/enforcer puts it into force on a node.
+// A [Policy] is that decision for all jobs at one time. Package peer/network/enforcer puts it into force on a node.
 package isolation
 
 import (

@@ -9,9 +9,9 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/compose"
+	"github.com/exitae337/orchestergo/cmd/orch/compose/deploy"
+	"github.com/exitae337/orchestergo/cmd/orch/compose/deploy/deployview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/deploy"
-	"github.com/exitae337/orchestergo/cmd/orch/internal/deployview"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobspec"
 	"github.com/exitae337/orchestergo/peer/core/sharing"

@@ -1,0 +1,2 @@
+// Package job implements the commands that run, change and show jobs and their tasks.
+package job

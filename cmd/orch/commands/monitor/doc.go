@@ -1,0 +1,2 @@
+// Package monitor implements the monitoring commands: status, stats, events, inspect, check, notify and ui.
+package monitor

@@ -1,0 +1,2 @@
+// Package network implements the commands for services, domains, networks, floating addresses and port forwarding.
+package network

@@ -1,0 +1,2 @@
+// Package volume implements orch volume.
+package volume

@@ -1,2 +1,0 @@
-// Package clustercmd implements the cluster-wide commands for tokens, backups and recovery.
-package clustercmd

@@ -1,2 +1,0 @@
-// Package monitorcmd implements the monitoring commands: status, stats, events, inspect, check, notify and ui.
-package monitorcmd

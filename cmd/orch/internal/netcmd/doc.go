@@ -1,2 +1,0 @@
-// Package netcmd implements the commands for services, domains, networks, floating addresses and port forwarding.
-package netcmd

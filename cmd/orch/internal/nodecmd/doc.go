@@ -1,2 +1,0 @@
-// Package nodecmd implements the commands that list and change nodes, and orch rebalance.
-package nodecmd

@@ -1,2 +1,0 @@
-// Package volumecmd implements orch volume.
-package volumecmd

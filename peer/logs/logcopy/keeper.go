@@ -1,0 +1,205 @@
+package logcopy
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/action"
+	"github.com/exitae337/orchestergo/peer/identity"
+	"github.com/exitae337/orchestergo/peer/rpc"
+	"github.com/exitae337/orchestergo/peer/state"
+	"github.com/exitae337/orchestergo/runtime"
+)
+
+const (
+	maxWait        = time.Second      // how long the report of a finished task waits for its copies
+	maxCaptures    = 8                // how many logs are read at once
+	recaptureDelay = 20 * time.Second // after a log could not be read, or no node had space for it
+	readTimeout    = time.Minute      // for reading one log
+)
+
+// A Keeper makes, spreads, serves and deletes the copies on one node.
+type Keeper struct {
+	state    *state.State
+	store    *store
+	captures chan struct{} // has a token for each log that is being read
+	wake     chan struct{} // signaled when a copy is stored
+	work     sync.WaitGroup
+
+	mu         sync.Mutex // guards the fields below, and all placements and targets
+	closed     bool
+	captured   map[ID]time.Time // this node's attempts whose logs have been read or are being read, and when they may be read again
+	placements map[ID]*placement
+	targets    map[api.NodeID]*target
+	incoming   map[ID]*incomingCopy
+	nextPlan   time.Time    // when some copy may get holders that it lacks; zero if none can
+	losers     []api.NodeID // the nodes that have lost copies since the last repair
+}
+
+// New returns the Keeper of a node, and registers its RPC handler.
+func New(s *state.State) *Keeper {
+	k := &Keeper{
+		state:      s,
+		store:      newStore(s.Config.Dir.File(identity.LogCopies)),
+		captures:   make(chan struct{}, maxCaptures),
+		wake:       make(chan struct{}, 1),
+		captured:   map[ID]time.Time{},
+		placements: map[ID]*placement{},
+		targets:    map[api.NodeID]*target{},
+		incoming:   map[ID]*incomingCopy{},
+	}
+	rpc.OfferLogCopies.Handle(s.RPC, k.serveOffers)
+	return k
+}
+
+// Copy copies the output of one of this node's exited containers. It returns when the copies are made, or after maxWait. The work then
+// continues in the background.
+func (k *Keeper) Copy(ctx context.Context, container action.Container) {
+	select {
+	case <-k.beginCapture(container):
+	case <-time.After(maxWait):
+	case <-ctx.Done():
+	}
+}
+
+// idOf returns the ID of the copy of a container's output. A batch task never reuses a container, so the labels have its epoch.
+func (k *Keeper) idOf(container *action.Container) ID {
+	labels := &container.Labels
+	return ID{Job: labels.Job, Incarnation: labels.Incarnation, Slot: labels.Slot, Epoch: labels.Epoch, Node: k.state.ID}
+}
+
+// beginCapture starts to copy a container's output. The channel is closed when no node is left to send it to.
+func (k *Keeper) beginCapture(container action.Container) <-chan struct{} {
+	id := k.idOf(&container)
+	done := make(chan struct{})
+
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.captured[id] = time.Now().Add(recheckEvery)
+	k.spawn(func(ctx context.Context) {
+		defer close(done)
+		if err := k.capture(ctx, id, container); err != nil && ctx.Err() == nil {
+			k.state.Log.WithError(err).WithField("task", container.Labels.Task()).Debug("cannot copy the output of a task")
+
+			k.mu.Lock()
+			defer k.mu.Unlock()
+			k.captured[id] = time.Now().Add(recaptureDelay)
+		}
+	})
+	return done
+}
+
+// spawn runs f in the background, unless the node is stopping. The caller holds k.mu.
+func (k *Keeper) spawn(f func(context.Context)) {
+	if !k.closed {
+		k.work.Go(func() { f(k.state.Ctx) })
+	}
+}
+
+// capture reads a container's log, stores the copy, and waits until it has been sent.
+func (k *Keeper) capture(ctx context.Context, id ID, container action.Container) error {
+	select {
+	case k.captures <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	release := sync.OnceFunc(func() { <-k.captures })
+	defer release()
+
+	file, err := k.record(ctx, container)
+	if err != nil {
+		return err
+	}
+
+	// A copy that does not fit on this disk is sent from memory. It keeps its token, which limits that memory.
+	p := &placement{id: id, info: fileInfo{size: len(file), finished: container.FinishedAt}, sent: make(chan struct{})}
+	if k.store.put(id, container.FinishedAt, file) == nil {
+		release()
+		state.Signal(k.wake)
+	} else {
+		p.unstored = file
+	}
+
+	sent := k.placeNew(p)
+	select {
+	case <-sent:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if p.unstored != nil && len(p.holders) == 0 {
+		return errNoSpace
+	}
+	return nil
+}
+
+// record returns the file with the end of a container's output.
+func (k *Keeper) record(ctx context.Context, container action.Container) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+
+	driver := k.state.Drivers[container.Driver]
+	var r recorder
+	if err := driver.Logs(ctx, container.ID, api.LogOptions{Tail: -1}, r.add); err != nil {
+		return nil, err
+	}
+
+	r.isCut = r.isCut || runtime.HasRotatedLog(ctx, driver, container.ID)
+	return r.file(), nil
+}
+
+// ErrNoCopy is returned by [Keeper.Read] if this node has no copy.
+var ErrNoCopy = errors.New("no copy of the task's output")
+
+// Read calls each for the lines of a copy that o selects. If o also selects lines from before the copy, the first line has a fault.
+// The ID may lack its node.
+func (k *Keeper) Read(id ID, o api.LogOptions, each func(api.LogLine) error) error {
+	id, ok := k.store.find(id)
+	if !ok {
+		return ErrNoCopy
+	}
+	file, err := os.Open(k.store.path(id))
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+
+	selected, err := selectLines(file, o)
+	if err != nil {
+		k.discard(id, err)
+		return ErrNoCopy
+	}
+	if selected.hasGap {
+		fault := api.Errorf(api.LogsMissing, "only the end of the output is left, in a copy of up to 1 MiB")
+		if err := each(api.LogLine{Fault: fault}); err != nil {
+			return err
+		}
+	}
+
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	_, err = decode(file, filter(o, func(line api.LogLine) error {
+		selected.skip--
+		if selected.skip >= 0 {
+			return nil
+		}
+		return each(line)
+	}))
+	return err
+}
+
+// discard deletes a copy that cannot be read.
+func (k *Keeper) discard(id ID, cause error) {
+	task := api.TaskID{Job: id.Job, Index: id.Slot, Epoch: id.Epoch}
+	k.state.Log.WithError(cause).WithField("task", task).Warn("deleting a damaged copy of a task's output")
+	k.store.remove(id)
+	k.announceLoss()
+}
