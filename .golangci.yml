@@ -94,7 +94,7 @@ linters:
   exclusions:
     presets: [std-error-handling] # Close, Flush, Remove where nothing can be done about it
     rules:
-      - path: _test\.go
+      - path: _test\.go|^scenarios/tests/rig/[^/]+$
         linters: [bodyclose, errcheck, errorlint, forbidigo, gocyclo, misspell, revive]
       - path: ^cmd/orch/internal/clitest/fake # package api describes its methods
         text: exported method

@@ -41,7 +41,7 @@ var (
 	commands  = newLayer("commands", "cmd/...").on(node, drivers, lab)
 
 	// Only tests import these packages, and those whose names end in "test".
-	support = newLayer("test support", "api/testkit", "gossip/transport/memnet", "runtime/fake").on(commands, simulator)
+	support = newLayer("test support", "api/testkit", "gossip/transport/memnet", "runtime/fake", "scenarios/tests/rig").on(commands, simulator)
 )
 
 // layers has the layer of each pattern.

@@ -80,6 +80,14 @@ func TestScripts(t *testing.T) {
 	}
 }
 
+func TestTellingSeedsHaveScripts(t *testing.T) {
+	for name := range tellingSeeds {
+		if _, ok := sim.Lookup(name); !ok {
+			t.Errorf("got seeds for %s, want a script of that name", name)
+		}
+	}
+}
+
 // TestSweep checks that a sweep has each script, and of each the seeds from the first on, whatever other scripts there are.
 func TestSweep(t *testing.T) {
 	const first = 100
