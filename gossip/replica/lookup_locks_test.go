@@ -59,6 +59,38 @@ func TestTopicLocks(t *testing.T) {
 	}
 }
 
+// A stalled writer must give up its lock no later than the arbiter grants it to the next one.
+func TestLockExpiresWithItsLease(t *testing.T) {
+	for name, tt := range map[string]struct {
+		stall       time.Duration
+		wantExpired bool
+	}{
+		"no stall":              {0, false},
+		"just within the lease": {lockLease - time.Nanosecond, false},
+		"the whole lease":       {lockLease, true},
+		"a host that has slept": {time.Hour, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var arbiter topicLocks
+			lock := Lock{Lookup: &Lookup{began: time.Now()}}
+			arbiter.enqueue("web", "stalled")
+			time.Sleep(tt.stall)
+			synctest.Wait()
+
+			if lock.Expired() != tt.wantExpired || lock.IsValid() == tt.wantExpired {
+				t.Errorf("%s: got expired %t and valid %t, want expired %t", name, lock.Expired(), lock.IsValid(), tt.wantExpired)
+			}
+			if isFree := arbiter.enqueue("web", "") == nil; isFree != tt.wantExpired {
+				t.Errorf("%s: the lock is free at the arbiter: got %t, want %t", name, isFree, tt.wantExpired)
+			}
+		})
+	}
+
+	if (Lock{}).IsValid() {
+		t.Error("got a valid lock without a lookup, want an invalid one")
+	}
+}
+
 func TestRivalsOfALockedWrite(t *testing.T) {
 	ours := []gossip.Record{{Key: "j/web", Stamp: gossip.Stamp{Major: 5, Minor: 2, Writer: "a"}}}
 	for name, tt := range map[string]struct {
