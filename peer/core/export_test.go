@@ -6,6 +6,7 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 )
 
 // Steps of flows and ticks that tests take one by one.
@@ -15,6 +16,11 @@ func (c *Core) Starting(s action.Start, now time.Time) { c.Tasks.noteStarting(s,
 
 func (c *Core) Keep(k record.SlotKey, epoch uint64, local, shared []string, now time.Time) (gossip.Record, error) {
 	return c.Tasks.pinRecord(k, epoch, local, shared, now)
+}
+
+// AwaitedSharer returns the twin or rival that the job's first task has to wait for, or nil.
+func (c *Core) AwaitedSharer(job *record.Job, now time.Time) *policy.Sharer {
+	return c.Mounts.awaitedSharer(c.World(now), &job.Spec, job.Slot(0))
 }
 
 // ClockOff returns how far a clock is off if those of the other nodes are so far ahead of it.

@@ -1,0 +1,85 @@
+package core_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
+	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
+)
+
+// In each case, the jobs "old" and "young" of two projects write to one network volume.
+func TestAwaitedSharer(t *testing.T) {
+	type attempt struct {
+		node    string
+		state   api.TaskState
+		writers record.Writers
+	}
+	cold := record.Writers{ColdStart: true}
+	running := attempt{"a", api.Running, record.Writers{}}
+	restarting := attempt{"a", api.Accepted, record.Writers{}}
+	isNew := attempt{"a", api.Accepted, cold}
+	goesFirst := attempt{"a", api.Accepted, record.Writers{ColdStart: true, KeepsDatabase: true}}
+
+	for name, tt := range map[string]struct {
+		image            string
+		old, young       attempt
+		ranTogether      bool
+		forOld, forYoung string // the task that each has to wait for
+	}{
+		"two new servers":                    {image: "postgres", old: isNew, young: isNew, forYoung: "old.0"},
+		"the older server runs":              {image: "postgres", old: running, young: isNew, forYoung: "old.0"},
+		"the younger server runs":            {image: "postgres", old: isNew, young: running, forOld: "young.0"},
+		"the younger one keeps the database": {image: "postgres", old: isNew, young: goesFirst, forOld: "young.0"},
+		"precedence stops no running server": {image: "postgres", old: running, young: goesFirst, forYoung: "old.0"},
+		"servers that have run together":     {image: "postgres", old: running, young: isNew, ranTogether: true},
+
+		"the younger one starts on another node": {image: "postgres", old: isNew, young: attempt{"b", api.Starting, cold}, forOld: "young.0"},
+		"the younger one pulls on another node":  {image: "postgres", old: isNew, young: attempt{"b", api.Pulling, cold}, forOld: "young.0"},
+		"the younger one pulls on this node":     {image: "postgres", old: isNew, young: attempt{"a", api.Pulling, cold}, forYoung: "old.0"},
+
+		"a new rival":                   {image: "web", old: running, young: isNew, forYoung: "old.0"},
+		"a rival that has been serving": {image: "web", old: running, young: restarting},
+		"rivals that have run together": {image: "web", old: running, young: isNew, ranTogether: true},
+	} {
+		node := nodetest.NewServiceNode(t, time.Unix(1e9, 0))
+		add := func(name string, attempt attempt) *record.Job {
+			job := node.AddJob(name, name, func(spec *api.Job) {
+				spec.Image = tt.image
+				spec.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/var/lib/postgresql/data", Data: api.DataOnNetwork}}
+			})
+			node.Runs(job, attempt.node, func(task *record.Assignment) {
+				task.State = attempt.state
+				task.Writers = attempt.writers
+				if attempt.state != api.Running {
+					task.StartedAt = time.Time{}
+				}
+			})
+			return job
+		}
+		old := add("old", tt.old)
+		young := add("young", tt.young)
+		if tt.ranTogether {
+			node.Mounts.SetMounted(map[string]core.Mounted{core.NodeEntry: {Pairs: []string{"old young data"}}})
+		}
+
+		for job, want := range map[*record.Job]string{old: tt.forOld, young: tt.forYoung} {
+			if task := node.Table.Slot(job.Slot(0)); task.State == api.Running || task.Owner() != "a" {
+				continue // a node checks only the tasks that it is about to start
+			}
+			if got := taskOfSharer(node.AwaitedSharer(job, node.Now)); got != want {
+				t.Errorf("%s: %s waits for %q, want %q", name, job.Slot(0), got, want)
+			}
+		}
+	}
+}
+
+func taskOfSharer(sharer *policy.Sharer) string {
+	if sharer == nil {
+		return ""
+	}
+	return sharer.Task.String()
+}
