@@ -42,6 +42,10 @@ const (
 	onN1        = `"constraints":["node.name==n1"]`
 	guardedWiki = `put wiki {"domains":[{"name":"a.lan","allow":["10.0.0.0/8"]}]}`
 	loginWiki   = `put wiki {"domains":[{"name":"a.lan","forward_auth":"login:80"}]}`
+	onNFS       = `"volumes":[{"type":"volume","source":"nfs","target":"/data","options":{"type":"nfs","device":":/db"}}]`
+	inBlog      = `"labels":{"orch.project":"blog"}`
+	onProxy     = `"labels":{"orch.networks":"proxy"}`
+	marksProxy  = `"labels":{"orch.networks":"proxy","orch.internal-networks":"proxy"}`
 	stepOfDB    = `put step {"type":"batch","labels":{"orch.pre-start.of":"db"},` + onData + `}`
 )
 
@@ -152,7 +156,7 @@ var writeCases = map[string]writeCase{
 		want:    api.WarnNameTaken, detail: "job shop-db takes the name db from job infra-pg",
 	},
 	"lost internal network": {
-		prepare: func(c cluster) { c.learn(&record.Isolation{Isolated: true, Stamp: stamp}) },
+		prepare: isolate,
 		setup: []string{
 			`put edge {"labels":{"orch.networks":"proxy"}}`,
 			`put mark {"labels":{"orch.networks":"proxy","orch.internal-networks":"proxy"}}`,
@@ -176,6 +180,176 @@ var writeCases = map[string]writeCase{
 		prepare: func(c cluster) { c.write(`put import {"type":"batch"}`); c.addTask("import", "n2") },
 		request: `put import {"env":{"A":"1"}}`,
 		want:    api.WarnWorkRepeated, detail: "restarts batch job import from the beginning, repeating 1 task",
+	},
+	"batch job that has not begun": {setup: []string{`put import {"type":"batch"}`}, request: `put import {"env":{"A":"1"}}`},
+	"batch job keeps its progress": {
+		prepare: func(c cluster) { c.write(`put import {"type":"batch"}`); c.addTask("import", "n2") },
+		request: `put import {"replicas":2}`,
+	},
+
+	"canary beside an earlier version": {
+		prepare: func(c cluster) { c.write(`put app {"replicas":2}`); c.addTask("app", "n2") },
+		request: `put app {"image":"app:2","update":{"canary":1}}`,
+	},
+	"canary of a stopped job": {
+		setup: []string{`put app {"replicas":2}`, "stop app"}, request: `put app {"image":"app:2","update":{"canary":1}}`,
+		want: api.WarnNoCanary, detail: "job app is updated without canaries",
+	},
+	"canaries without a new version": {setup: []string{`put app {"replicas":3}`}, request: `put app {"replicas":2,"update":{"canary":2}}`},
+
+	"placeholder in a hook": {
+		request: `put db {"pre_stop":[{"command":["flush"],"env":{"PW":"(hidden)"}}]}`,
+		want:    api.WarnHiddenValue, detail: "the value of PW", refused: true,
+	},
+	"placeholder as a volume option": {
+		request: `put app {"volumes":[{"type":"volume","source":"nas","target":"/data","options":{"o":"(hidden)"}}]}`,
+		want:    api.WarnHiddenValue, detail: "the value of o", refused: true,
+	},
+	"secret that was missing before": {setup: []string{`put app {"secrets":[{"secret":"key"}]}`}, request: `put app {"user":"www"}`},
+	"lock of another project": {
+		prepare: func(c cluster) {
+			c.learn(&record.ProjectLock{Project: "blog", Deploy: "K7QW2M4X", Since: c.Now, Stamp: stamp})
+		},
+		request: "put app {" + inShop + "}",
+	},
+	"first origin of a project": {setup: []string{"put app {" + inShop + "}"}, request: "put api {" + fromAnn + "}"},
+
+	"removal of a service with an anonymous volume": {
+		prepare: func(c cluster) { c.write("put app {}"); c.addAnonymous("app", "3f9a") },
+		request: "remove app",
+		want:    api.WarnDataLeft, detail: "3f9a",
+	},
+	"removal before an anonymous volume is created": {
+		prepare: func(c cluster) { c.write("put app {}"); c.addAnonymous("app", "") },
+		request: "remove app",
+	},
+	"removal of a batch job with an anonymous volume": {
+		prepare: func(c cluster) { c.write(`put app {"type":"batch"}`); c.addAnonymous("app", "3f9a") },
+		request: "remove app",
+	},
+	"stop of a service with an anonymous volume": {
+		prepare: func(c cluster) { c.write("put app {}"); c.addAnonymous("app", "3f9a") },
+		request: "stop app",
+	},
+
+	"step on another volume": {request: `put step {"type":"batch","labels":{"orch.pre-start.of":"db"},` + onUploads + `}`},
+	"step of a service that is still stopping": {
+		setup: []string{"stop db"}, request: stepOfDB,
+		want: api.WarnStepBlocked, detail: "would write to data while job db uses it", refused: true,
+	},
+	"volumes on one node": {
+		prepare: func(c cluster) { c.addVolume("va", "n2", record.Volume{}); c.addVolume("vb", "n2", record.Volume{}) },
+		request: `put app {"volumes":[{"type":"volume","source":"va","target":"/a"},{"type":"volume","source":"vb","target":"/b"}]}`,
+	},
+	"volume of the same project": {
+		prepare: func(c cluster) { c.addVolume("shop_data", "n2", record.Volume{Project: "shop"}) },
+		request: `put app {` + inShop + `,"volumes":[{"type":"volume","source":"shop_data","target":"/data"}]}`,
+	},
+	"volume that is named after another project only": {
+		prepare: func(c cluster) { c.addVolume("blog_data", "n2", record.Volume{Project: "blog"}) },
+		request: `put app {` + inShop + `,"volumes":[{"type":"volume","source":"blog_data","target":"/data"}]}`,
+	},
+
+	"existing network volume": {
+		prepare: func(c cluster) { c.addVolume("uploads", "n2", record.Volume{OnNetworkStorage: true}) },
+		request: "put app {" + onUploads + "}",
+		want:    api.WarnNetworkVolume, detail: "job app writes to the network volume uploads",
+	},
+	"network volume of a frozen job":    {request: `put app {"on_partition":"freeze",` + onNFS + "}"},
+	"network volume that was so before": {setup: []string{"put app {" + onNFS + "}"}, request: `put app {"env":{"A":"1"}}`},
+	"job on a network volume is no longer frozen": {
+		setup: []string{`put app {"on_partition":"freeze",` + onNFS + "}"}, request: `put app {"on_partition":"replace"}`,
+		want: api.WarnNetworkVolume, detail: "job app writes to the network volume nfs",
+	},
+
+	"replicas that shared uploads before": {setup: []string{`put app {"replicas":2,` + onUploads + "}"}, request: `put app {"replicas":3}`},
+	"replicas with a volume each": {
+		request: `put app {"replicas":2,"volumes":[{"type":"volume","source":"c-{{.Task.Slot}}","target":"/data"}]}`,
+	},
+	"replicas that share a directory": {
+		request: `put app {"replicas":2,` + onDirectory + "}",
+		want:    api.WarnSharedData, detail: "/srv/app",
+	},
+	"replicas with a host each":  {request: `put app {"replicas":2,"max_per_node":1,` + onDirectory + "}"},
+	"new replicas of a database": {request: `put pg {"replicas":2,` + postgres + "}"},
+
+	"writer of another project": {
+		setup:   []string{"put app {" + inShop + "," + onUploads + "}"},
+		request: `put other {"image":"other:1",` + inBlog + "," + onUploads + "}",
+		want:    api.WarnSecondWriter, detail: "job app can also write to uploads",
+	},
+	"same program in one project": {
+		setup: []string{"put app {" + inShop + "," + onUploads + "}"}, request: "put other {" + inShop + "," + onUploads + "}",
+		want: api.WarnSecondWriter, detail: "uploads",
+	},
+	"another program in one project": {
+		setup: []string{"put app {" + inShop + "," + onUploads + "}"}, request: `put other {"image":"tar",` + inShop + "," + onUploads + "}",
+	},
+	"same program in another project, which waits": {
+		setup: []string{"put app {" + inShop + "," + onUploads + "}"}, request: "put other {" + inBlog + "," + onUploads + "}",
+	},
+	"database in another project, which waits": {
+		setup: []string{"put pg {" + inShop + "," + postgres + "}"}, request: "put pg2 {" + inBlog + "," + postgres + "}",
+	},
+	"writer beside a stopped job": {
+		setup: []string{"put app {" + onUploads + "}", "stop app"}, request: `put other {"image":"other:1",` + onUploads + "}",
+	},
+	"writer that was so before": {
+		setup:   []string{"put app {" + onUploads + "}", `put other {"image":"other:1",` + onUploads + "}"},
+		request: `put other {"env":{"A":"1"}}`,
+	},
+	"writer of a directory on the same host": {
+		prepare: func(c cluster) { addWriter(c, "n1") },
+		request: `put other {"image":"other:1",` + onN1 + "," + onDirectory + "}",
+		want:    api.WarnSecondWriter, detail: "job app can also write to /srv/app",
+	},
+	"writer of a directory on another host": {
+		prepare: func(c cluster) { addWriter(c, "n2") },
+		request: `put other {"image":"other:1",` + onN1 + "," + onDirectory + "}",
+	},
+
+	"guard that was bypassed before": {
+		setup:   []string{guardedWiki, `put api {"ports":[{"published":8080,"target":80}],"domains":[{"name":"a.lan","path":"/api"}]}`},
+		request: `put api {"domains":[{"name":"a.lan","path":"/api"},{"name":"a.lan","path":"/v2"}]}`,
+	},
+	"domain without its login service": {request: loginWiki, want: api.WarnLoginMissing, detail: "no service matches forward-auth=login:80"},
+	"domain with its login service":    {setup: []string{"put login {}"}, request: loginWiki},
+	"login service of a stopped job":   {setup: []string{"put login {}", loginWiki, "stop wiki"}, request: "stop login"},
+
+	"name that nobody else has":   {request: `put app {"aliases":["cache"]}`},
+	"update that keeps its names": {setup: []string{`put app {"aliases":["cache"]}`}, request: `put app {"env":{"A":"1"}}`},
+
+	"network becomes internal": {
+		prepare: isolate, setup: []string{"put edge {" + onProxy + "}"}, request: "put mark {" + marksProxy + "}",
+		want: api.WarnEgressChanged, detail: "job edge can no longer reach the LAN or the internet",
+	},
+	"network stays internal": {
+		prepare: isolate,
+		setup:   []string{"put edge {" + onProxy + "}", "put mark {" + marksProxy + "}", "put other {" + marksProxy + "}"},
+		request: "remove mark",
+	},
+	"internal network of an open cluster": {
+		prepare: open, setup: []string{"put edge {" + onProxy + "}"}, request: "put mark {" + marksProxy + "}",
+	},
+	"networks in a cluster that is open by default": {
+		request: "put edge {" + onProxy + "}", want: api.WarnNotIsolated, detail: "the networks of edge are not enforced",
+	},
+	"networks in a cluster that was opened": {prepare: open, request: "put edge {" + onProxy + "}"},
+	"networks in an isolated cluster":       {prepare: isolate, request: "put edge {" + onProxy + "}"},
+	"networks that were so before":          {setup: []string{"put edge {" + onProxy + "}"}, request: `put edge {"env":{"A":"1"}}`},
+
+	"only node without a task network": {
+		prepare: lacksTaskNetwork, request: "put app {" + onN1 + "}",
+		want: api.WarnNoTaskNetwork, detail: "node n1 has no task network",
+	},
+	"global job on a node without a task network": {
+		prepare: lacksTaskNetwork, request: `put app {"type":"global"}`,
+		want: api.WarnNoTaskNetwork, detail: "node n1 has no task network",
+	},
+	"other nodes have a task network":  {prepare: lacksTaskNetwork, request: "put app {}"},
+	"batch job without a task network": {prepare: lacksTaskNetwork, request: `put app {"type":"batch",` + inShop + "," + onN1 + "}"},
+	"running service without a task network": {
+		prepare: lacksTaskNetwork, setup: []string{"put app {" + onN1 + "}"}, request: `put app {"env":{"A":"1"}}`,
 	},
 }
 
@@ -211,6 +385,19 @@ func TestAcceptOverridesOnlyItsRisk(t *testing.T) {
 	_, err := newCluster(t).check(`put db {`+inShop+`,"env":{"PW":"(hidden)"}}`, api.Risks(api.WarnProjectChanged))
 	if got := api.CodeOf(err); got != api.HiddenValue {
 		t.Errorf("got %q, want %q", got, api.HiddenValue)
+	}
+}
+
+// The request that restores a job from quarantine cannot accept a risk.
+func TestRestoreIsNotRefused(t *testing.T) {
+	c := newCluster(t)
+	next, err := c.Editor().Next(c.parse(`put app {"env":{"PW":"(hidden)"}}`), c.Now)
+	testkit.Must(t, err)
+
+	view := func() *world.World { return c.World(c.Now) }
+	got, err := warnings.Write{Next: next, World: view}.Check(api.WriteOptions{})
+	if err != nil || len(got) != 1 || got[0].Code != api.WarnHiddenValue {
+		t.Errorf("got %+v and the error %v, want only the warning %s", got, err, api.WarnHiddenValue)
 	}
 }
 
@@ -253,6 +440,44 @@ func (c cluster) addTask(job, node string) {
 		Key: stored.Slot(0), State: api.Running, Hash: stored.Hash, StartedAt: c.Now,
 		Stamp: gossip.Stamp{Major: 2, Mid: owner, Minor: 1, Writer: owner + ".b1"},
 	})
+}
+
+// addAnonymous records an anonymous volume of the job's first task. Without a name, the volume has not been created yet.
+func (c cluster) addAnonymous(job, name string) {
+	c.learn(&record.AnonymousSet{
+		Key: record.SlotKey{Job: job}.PinKey(), Node: nodetest.ID("n2"), Engine: "engineofn2", Stamp: stamp,
+		Incarnation: c.Table.Job(job).Incarnation(), Epoch: 1,
+		Volumes: []record.AnonymousVolume{{Path: "/data", Name: name, DeclaredByImage: true}},
+	})
+}
+
+func isolate(c cluster) { c.learn(&record.Isolation{Isolated: true, Stamp: stamp}) }
+
+func open(c cluster) { c.learn(&record.Isolation{Stamp: stamp}) }
+
+// addEngines lets all nodes run containers that have host mounts.
+func (c cluster) addEngines() {
+	for _, node := range c.Others {
+		node.Tags[world.TagDrivers] = "fake,docker"
+		node.Tags[world.TagAllow] = api.AllowHostMounts
+	}
+}
+
+// addWriter runs the job app, which writes to /srv/app on the node.
+func addWriter(c cluster, node string) {
+	c.addEngines()
+	c.write("put app {" + onDirectory + "}")
+	c.addTask("app", node)
+}
+
+// lacksTaskNetwork records that the engine of n1 has no task network.
+func lacksTaskNetwork(c cluster) {
+	c.addEngines()
+
+	member := *c.World(c.Now).Node(nodetest.ID("n1")).Record
+	member.NoTaskNetwork = "the engine is rootless"
+	member.Stamp.Minor++
+	c.learn(&member)
 }
 
 // movedVolume records that the volume in /srv/app has moved from n1 to n2.
