@@ -213,3 +213,25 @@ func TestBrokenSecrets(t *testing.T) {
 		}
 	}
 }
+
+// The secret pin has the value a.
+func TestCreateSecretKeepsAnExistingValue(t *testing.T) {
+	for name, tt := range map[string]struct {
+		secret, version string
+		wantWrite       bool
+		wantErr         api.Code
+	}{
+		"a new secret":   {"key", "b", true, ""},
+		"the same value": {"pin", "a", false, ""},
+		"another value":  {"pin", "b", false, api.SecretExists},
+	} {
+		s := nodetest.New(t)
+		setSecret(s, "pin", "a", 1)
+
+		value := record.SealedValue{Version: tt.version, Size: 1, Sealed: []byte(tt.version)}
+		written, err := s.Editor().CreateSecret(tt.secret, value, s.Now)
+		if got := written != nil; got != tt.wantWrite || api.CodeOf(err) != tt.wantErr {
+			t.Errorf("%s: got a write %t and the error %v, want %t and %q", name, got, err, tt.wantWrite, tt.wantErr)
+		}
+	}
+}

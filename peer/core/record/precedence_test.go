@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -123,6 +124,40 @@ func TestReinstateJob(t *testing.T) {
 		}
 		if next.Stamp.Compare(winner.Stamp) <= 0 || lost.Outranks(next) {
 			t.Errorf("%s: got the stamp %+v, want one that ends the conflict with %+v", what, next.Stamp, winner.Stamp)
+		}
+	}
+}
+
+// One side of a partition updates a secret. The other side creates it anew, which gives it the greater stamp.
+func TestReinstateSecret(t *testing.T) {
+	const writer = record.Writer("w")
+	write := func(old *record.Secret, stamp gossip.Stamp, version string, sawMajority bool) *record.Secret {
+		value := record.SealedValue{Version: version, Size: 1, Sealed: []byte(version)}
+		next := &record.Secret{Name: "key", Values: []record.SealedValue{value}, Stamp: stamp}
+		encoded, err := next.Record(nodetest.Now)
+		testkit.Must(t, err)
+
+		record.SetPrecedence(&encoded, old, sawMajority)
+		next.Stamp = encoded.Stamp
+		return next
+	}
+	common := write(&record.Secret{}, writer.FirstStamp(100), "common", true)
+
+	for name, tt := range map[string]struct{ updaterHasMajority, creatorHasMajority, want bool }{
+		"the majority has updated it": {true, false, true},
+		"the majority has created it": {false, true, false},
+		"neither side has a majority": {false, false, false},
+	} {
+		updated := write(common, writer.NextStamp(common.Stamp), "updated", tt.updaterHasMajority)
+		created, err := write(common, writer.FirstStamp(200), "created", tt.creatorHasMajority).Record(nodetest.Now)
+		testkit.Must(t, err)
+
+		successor, got := writer.Reinstate(updated, created, nodetest.Now)
+		if got != tt.want {
+			t.Errorf("%s: the update is reinstated: got %t, want %t", name, got, tt.want)
+		}
+		if got && successor.Stamp.Compare(created.Stamp) <= 0 {
+			t.Errorf("%s: got the stamp %+v, want a greater one than %+v", name, successor.Stamp, created.Stamp)
 		}
 	}
 }

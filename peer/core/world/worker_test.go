@@ -1,9 +1,13 @@
 package world_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/bidding"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
@@ -38,6 +42,49 @@ func TestWhichTasksRunAlone(t *testing.T) {
 		}
 		if got := world.RunsAlone(&spec, task); got != tt.wantAlone {
 			t.Errorf("%s: RunsAlone: got %t, want %t", name, got, tt.wantAlone)
+		}
+	}
+}
+
+// The worker has been moved from node a, and its trial on node b has failed.
+func TestReturnHolder(t *testing.T) {
+	type edit = func(*world.World, *record.Assignment)
+	afterTries := func(tries int) edit {
+		return func(w *world.World, task *record.Assignment) {
+			w.Memory[task.Key] = &world.SlotMemory{Vacancy: &world.Vacancy{Tries: tries}}
+		}
+	}
+
+	for name, tt := range map[string]struct {
+		edit edit
+		want []api.NodeID
+	}{
+		"the first auction":     {afterTries(0), []api.NodeID{"a"}},
+		"the third auction":     {afterTries(2), []api.NodeID{"a"}},
+		"the fourth auction":    {afterTries(3), nil},
+		"it has exited":         {func(_ *world.World, a *record.Assignment) { a.State, a.ExitCode = api.Stopped, new(0) }, []api.NodeID{"a"}},
+		"it still runs":         {func(_ *world.World, a *record.Assignment) { a.State = api.Running }, nil},
+		"the old instance runs": {func(_ *world.World, a *record.Assignment) { a.StoppedToMove = false }, nil},
+		"the job was updated":   {func(_ *world.World, a *record.Assignment) { a.Hash = "earlier" }, nil},
+		"the old node is down":  {func(w *world.World, _ *record.Assignment) { w.Nodes["a"].Alive = false }, nil},
+	} {
+		job := nodetest.Job("worker", 1)
+		task := &record.Assignment{
+			Key: job.Slot(0), State: api.Failed, Hash: job.Hash, ReplacedHash: job.Hash,
+			AuctionKind: reason.KindRebalanced, StoppedToMove: true, Move: bidding.MovePurpose{From: "a"},
+		}
+		w := &world.World{
+			Nodes:  map[api.NodeID]*world.Node{"a": {ID: "a", Name: "a", Member: true, Alive: true, State: world.StateReady}},
+			Memory: map[record.SlotKey]*world.SlotMemory{},
+		}
+		tt.edit(w, task)
+
+		var got []api.NodeID
+		if holders := w.ReturnHolder(job, task); holders != nil {
+			got = holders.Nodes
+		}
+		if !slices.Equal(got, tt.want) {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}
 	}
 }
