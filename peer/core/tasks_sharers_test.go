@@ -37,9 +37,9 @@ func TestAwaitedSharer(t *testing.T) {
 		"precedence stops no running server": {image: "postgres", old: running, young: goesFirst, forYoung: "old.0"},
 		"servers that have run together":     {image: "postgres", old: running, young: isNew, ranTogether: true},
 
-		"the younger one starts on another node": {image: "postgres", old: isNew, young: attempt{"b", api.Starting, cold}, forOld: "young.0"},
-		"the younger one pulls on another node":  {image: "postgres", old: isNew, young: attempt{"b", api.Pulling, cold}, forOld: "young.0"},
-		"the younger one pulls on this node":     {image: "postgres", old: isNew, young: attempt{"a", api.Pulling, cold}, forYoung: "old.0"},
+		"the younger starts elsewhere": {image: "postgres", old: isNew, young: attempt{"b", api.Starting, cold}, forOld: "young.0"},
+		"the younger pulls elsewhere":  {image: "postgres", old: isNew, young: attempt{"b", api.Pulling, cold}, forOld: "young.0"},
+		"the younger pulls here":       {image: "postgres", old: isNew, young: attempt{"a", api.Pulling, cold}, forYoung: "old.0"},
 
 		"a new rival":                   {image: "web", old: running, young: isNew, forYoung: "old.0"},
 		"a rival that has been serving": {image: "web", old: running, young: restarting},

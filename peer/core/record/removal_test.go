@@ -24,12 +24,12 @@ func TestWhichRemovalWins(t *testing.T) {
 		winner, loser history
 		wantBan       bool
 	}{
-		"a return over its removal":        {history{unbanned, returned}, history{unbanned}, false},
-		"a ban over a return":              {history{unbanned, banned}, history{unbanned, returned}, true},
-		"a ban over repeated removals":     {history{unbanned, banned}, history{unbanned, returned, unbanned, returned}, true},
-		"a readmission over its ban":       {history{unbanned, banned, returned}, history{unbanned, banned}, false},
-		"a readmission over a second ban":  {history{unbanned, banned, returned}, history{unbanned, returned, unbanned, banned}, false},
-		"a later ban over the readmission": {history{unbanned, banned, returned, unbanned, banned}, history{unbanned, banned, returned}, true},
+		"a return over its removal":    {history{unbanned, returned}, history{unbanned}, false},
+		"a ban over a return":          {history{unbanned, banned}, history{unbanned, returned}, true},
+		"a ban over repeated removals": {history{unbanned, banned}, history{unbanned, returned, unbanned, returned}, true},
+		"a readmission over its ban":   {history{unbanned, banned, returned}, history{unbanned, banned}, false},
+		"a readmission over both bans": {history{unbanned, banned, returned}, history{unbanned, returned, unbanned, banned}, false},
+		"a ban over a readmission":     {history{unbanned, banned, returned, unbanned, banned}, history{unbanned, banned, returned}, true},
 	} {
 		winner, loser := after(tt.winner, "a"), after(tt.loser, "z")
 		if winner.Stamp.Compare(loser.Stamp) <= 0 {

@@ -14,6 +14,7 @@ import (
 
 // By default, a Postgres server runs on n2 with its files on network storage. Node n1 is cut off from all others, and removes n2.
 func TestRemovalWarnsOfFrozenWriters(t *testing.T) {
+	frozenWeb := func(j *api.Job, _ *record.Assignment) { j.Image, j.OnPartition = "web", "freeze" }
 	for name, tt := range map[string]struct {
 		edit     func(*api.Job, *record.Assignment) // may be nil
 		majority bool
@@ -23,13 +24,14 @@ func TestRemovalWarnsOfFrozenWriters(t *testing.T) {
 		"with a majority":   {majority: true},
 		"a local volume":    {edit: func(j *api.Job, _ *record.Assignment) { j.Volumes[0].Data, j.OnPartition = "", "freeze" }},
 		"another program":   {edit: func(j *api.Job, _ *record.Assignment) { j.Image = "web" }},
-		"a frozen program":  {edit: func(j *api.Job, _ *record.Assignment) { j.Image, j.OnPartition = "web", "freeze" }, want: []string{"pg"}},
+		"a frozen program":  {edit: frozenWeb, want: []string{"pg"}},
 		"a stopped task":    {edit: func(_ *api.Job, a *record.Assignment) { a.State = api.Stopped }},
 		"on another node":   {edit: func(_ *api.Job, a *record.Assignment) { a.Stamp.Mid = string(nodetest.ID("n3")) }},
 	} {
 		c := nodetest.NewWatched(t, 0)
 		n2 := nodetest.ID("n2")
-		task := &record.Assignment{State: api.Running, StartedAt: c.Now, Stamp: gossip.Stamp{Major: 1, Mid: string(n2), Minor: 1, Writer: "w"}}
+		stamp := gossip.Stamp{Major: 1, Mid: string(n2), Minor: 1, Writer: "w"}
+		task := &record.Assignment{State: api.Running, StartedAt: c.Now, Stamp: stamp}
 		c.AddApp(func(j *api.Job) {
 			j.Image = "postgres:17"
 			j.Volumes = []api.Volume{{Type: "volume", Source: "pg", Target: "/var/lib/postgresql/data", Data: api.DataOnNetwork}}

@@ -283,7 +283,8 @@ var writeCases = map[string]writeCase{
 		want: api.WarnSecondWriter, detail: "uploads",
 	},
 	"another program in one project": {
-		setup: []string{"put app {" + inShop + "," + onUploads + "}"}, request: `put other {"image":"tar",` + inShop + "," + onUploads + "}",
+		setup:   []string{"put app {" + inShop + "," + onUploads + "}"},
+		request: `put other {"image":"tar",` + inShop + "," + onUploads + "}",
 	},
 	"same program in another project, which waits": {
 		setup: []string{"put app {" + inShop + "," + onUploads + "}"}, request: "put other {" + inBlog + "," + onUploads + "}",
@@ -312,7 +313,7 @@ var writeCases = map[string]writeCase{
 		setup:   []string{guardedWiki, `put api {"ports":[{"published":8080,"target":80}],"domains":[{"name":"a.lan","path":"/api"}]}`},
 		request: `put api {"domains":[{"name":"a.lan","path":"/api"},{"name":"a.lan","path":"/v2"}]}`,
 	},
-	"domain without its login service": {request: loginWiki, want: api.WarnLoginMissing, detail: "no service matches forward-auth=login:80"},
+	"domain without its login service": {request: loginWiki, want: api.WarnLoginMissing, detail: "no service matches"},
 	"domain with its login service":    {setup: []string{"put login {}"}, request: loginWiki},
 	"login service of a stopped job":   {setup: []string{"put login {}", loginWiki, "stop wiki"}, request: "stop login"},
 

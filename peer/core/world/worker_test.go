@@ -49,6 +49,7 @@ func TestWhichTasksRunAlone(t *testing.T) {
 // The worker has been moved from node a, and its trial on node b has failed.
 func TestReturnHolder(t *testing.T) {
 	type edit = func(*world.World, *record.Assignment)
+	exited := func(_ *world.World, a *record.Assignment) { a.State, a.ExitCode = api.Stopped, new(0) }
 	afterTries := func(tries int) edit {
 		return func(w *world.World, task *record.Assignment) {
 			w.Memory[task.Key] = &world.SlotMemory{Vacancy: &world.Vacancy{Tries: tries}}
@@ -62,7 +63,7 @@ func TestReturnHolder(t *testing.T) {
 		"the first auction":     {afterTries(0), []api.NodeID{"a"}},
 		"the third auction":     {afterTries(2), []api.NodeID{"a"}},
 		"the fourth auction":    {afterTries(3), nil},
-		"it has exited":         {func(_ *world.World, a *record.Assignment) { a.State, a.ExitCode = api.Stopped, new(0) }, []api.NodeID{"a"}},
+		"it has exited":         {exited, []api.NodeID{"a"}},
 		"it still runs":         {func(_ *world.World, a *record.Assignment) { a.State = api.Running }, nil},
 		"the old instance runs": {func(_ *world.World, a *record.Assignment) { a.StoppedToMove = false }, nil},
 		"the job was updated":   {func(_ *world.World, a *record.Assignment) { a.Hash = "earlier" }, nil},

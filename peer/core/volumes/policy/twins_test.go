@@ -34,6 +34,7 @@ func TestWithTwinRole(t *testing.T) {
 	stopped := func(task *record.Assignment) { task.State = api.Stopped }
 	unknown := func(task *record.Assignment) { task.Hash = "unknown" }
 	cold := record.Writers{ColdStart: true}
+	coldAndFirst := record.Writers{ColdStart: true, KeepsDatabase: true}
 
 	// Each case is about the next attempt at a.0, which follows an update.
 	for name, tt := range map[string]struct {
@@ -51,9 +52,9 @@ func TestWithTwinRole(t *testing.T) {
 		"an awaited server keeps its turn": {
 			previous: runs(sleeps), edit: serves, isAwaited: true, want: record.Writers{NewServer: true, KeepsDatabase: true},
 		},
-		"a cold start replaces a running server": {previous: runs(), given: cold, want: record.Writers{ColdStart: true, KeepsDatabase: true}},
-		"a cold start follows a stopped server":  {previous: runs().with(stopped), given: cold, want: cold},
-		"a cold start replaces a client":         {previous: runs(sleeps), edit: serves, given: cold, want: cold},
+		"a cold start replaces a server":        {previous: runs(), given: cold, want: coldAndFirst},
+		"a cold start follows a stopped server": {previous: runs().with(stopped), given: cold, want: cold},
+		"a cold start replaces a client":        {previous: runs(sleeps), edit: serves, given: cold, want: cold},
 	} {
 		node := nodetest.NewServiceNode(t, time.Unix(1e9, 0))
 		job := tt.previous.add(node, "a")
