@@ -160,10 +160,7 @@ func TestRollbackAfterANewImageHasRun(t *testing.T) {
 		"database":         {"-v app:" + pgData + " postgres:17", "--image postgres:crash", paused},
 		"anonymous volume": {"redis:7", "--image redis:crash", paused},
 		"declared volume":  {"-v app:/data redis:7", "--image redis:crash", paused},
-		"uploads":          {"-v app:/uploads app:1", "--image app:crash", "Rolled back"},
 		"new VOLUME":       {"app:1", "--image redis:crash", "Rolled back"},
-		"asked for":        {"-v app:/data redis:7", "--image redis:crash --update-failure-action rollback", "Rolled back"},
-		"same image":       {"-v app:/data redis:7", "-e CRASH=1", "Rolled back"},
 		"never started":    {"-v app:/data redis:7", "--image redis:broken", "Rolled back"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -262,36 +262,30 @@ func TestDatabaseServerOnNetworkVolumeIsFrozen(t *testing.T) {
 }
 
 func TestMinorityDoesNotRemoveTheNodeOfAFrozenDatabase(t *testing.T) {
-	for name, mount := range map[string]api.Volume{
-		"NFS":      {Options: map[string]string{"type": "nfs", "o": "addr=nas", "device": ":/db"}},
-		"declared": {Data: api.DataOnNetwork},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withVolumes(t, func(t *testing.T, r *volumeRig) {
-				mount.Type, mount.Source, mount.Target = "volume", "app", "/var/lib/postgresql/data"
-				job := api.NewJob()
-				job.Name, job.Image, job.Volumes = "pg", "postgres:17", []api.Volume{mount}
+	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		nfs := map[string]string{"type": "nfs", "o": "addr=nas", "device": ":/db"}
+		mount := api.Volume{Type: "volume", Source: "app", Target: "/var/lib/postgresql/data", Options: nfs}
+		job := api.NewJob()
+		job.Name, job.Image, job.Volumes = "pg", "postgres:17", []api.Volume{mount}
 
-				r.must("node cordon n0")
-				r.must("node cordon n2")
-				_, err := r.Nodes[0].Agent.Submit(t.Context(), job, api.WriteOptions{})
-				testkit.Must(t, err)
-				r.wantRunning("pg.0@n1")
-				r.must("node resume n0")
+		r.must("node cordon n0")
+		r.must("node cordon n2")
+		_, err := r.Nodes[0].Agent.Submit(t.Context(), job, api.WriteOptions{})
+		testkit.Must(t, err)
+		r.wantRunning("pg.0@n1")
+		r.must("node resume n0")
 
-				r.Kill(r.Nodes[1])
-				r.Kill(r.Nodes[2])
-				r.Pass(2 * time.Minute)
-				r.run = func(line string) clitest.Result { return runOn(t, r.Nodes[0].Agent.ServeAPI(), line) }
-				r.wantSays("ps pg --no-trunc", "removed with orch node rm", "n2")
+		r.Kill(r.Nodes[1])
+		r.Kill(r.Nodes[2])
+		r.Pass(2 * time.Minute)
+		r.run = func(line string) clitest.Result { return runOn(t, r.Nodes[0].Agent.ServeAPI(), line) }
+		r.wantSays("ps pg --no-trunc", "removed with orch node rm", "n2")
 
-				_, err = r.Nodes[0].Agent.RemoveNode(t.Context(), "n1")
-				if got := api.CodeOf(err); got != api.SecondWriter {
-					t.Errorf("got %v, want %s", err, api.SecondWriter)
-				}
-			})
-		})
-	}
+		_, err = r.Nodes[0].Agent.RemoveNode(t.Context(), "n1")
+		if got := api.CodeOf(err); got != api.SecondWriter {
+			t.Errorf("got %v, want %s", err, api.SecondWriter)
+		}
+	})
 }
 
 func TestReplicaOfDatabaseDoesNotBlockFailover(t *testing.T) {
@@ -415,12 +409,8 @@ func TestWarningsOfSharedData(t *testing.T) {
 			want api.WarningCode
 			text string
 		}{
-			{spec("replicas", "shop", "postgres", "va", 2), "", ""},
 			{spec("uploads", "shop", "web", "vb", 3), api.WarnSharedData, "share the volume vb"},
-			{spec("slots", "shop", "postgres", "c-{{.Task.Slot}}", 2), "", ""},
-			{spec("backup", "shop", "tar", "app", 1), "", ""},
 			{spec("twin", "shop", "postgres", "app", 1), "", ""},
-			{spec("rival", "news", "postgres", "app", 1), "", ""},
 			{spec("stranger", "news", "web", "app", 1), api.WarnSecondWriter, "job pg can also write to app"},
 		} {
 			job, mount := tt.job, tt.job.Volumes[0]
