@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 )
 
-// In each case, the jobs "old" and "young" of two projects write to one network volume.
+// In each case, the jobs "old" and "young" write to one network volume. The servers share a project, so that they are not also rivals.
 func TestAwaitedSharer(t *testing.T) {
 	type attempt struct {
 		node    string
@@ -47,7 +47,12 @@ func TestAwaitedSharer(t *testing.T) {
 	} {
 		node := nodetest.NewServiceNode(t, time.Unix(1e9, 0))
 		add := func(name string, attempt attempt) *record.Job {
-			job := node.AddJob(name, name, func(spec *api.Job) {
+			project := "shop"
+			if tt.image == "web" {
+				project = name
+			}
+
+			job := node.AddJob(name, project, func(spec *api.Job) {
 				spec.Image = tt.image
 				spec.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/var/lib/postgresql/data", Data: api.DataOnNetwork}}
 			})
@@ -63,7 +68,8 @@ func TestAwaitedSharer(t *testing.T) {
 		old := add("old", tt.old)
 		young := add("young", tt.young)
 		if tt.ranTogether {
-			node.Mounts.SetMounted(map[string]core.Mounted{core.NodeEntry: {Pairs: []string{"old young data"}}})
+			pairs := []string{"old.0 young.0 data", "old young data"} // of twins, and of rivals
+			node.Mounts.SetMounted(map[string]core.Mounted{core.NodeEntry: {Pairs: pairs}})
 		}
 
 		for job, want := range map[*record.Job]string{old: tt.forOld, young: tt.forYoung} {
