@@ -1,14 +1,13 @@
 package commands
 
 import (
+	"cmp"
 	"fmt"
-	"os"
 	"reflect"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"golang.org/x/term"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/cli"
@@ -33,13 +32,19 @@ Commands connect to the local node, unless a context or --api selects another.`
 const environmentText = `Environment variables that orch reads:
 
   ORCH_API         nodes to connect to, tried in order: host:port,host:port,
-                   ssh://user@host or unix:///path (default 127.0.0.1:7070); --api overrides it
-  ORCH_CONTEXT     the context to use if ORCH_API is not set; --context overrides it
-  ORCH_TOKEN       the token for a remote API, or the join token; a context uses its own token
-  ORCH_TOKEN_FILE  the path of a file that contains the token; overrides ORCH_TOKEN
-  DOCKER_CONTEXT   and DOCKER_HOST do not select a cluster. If either refers to another saved context
-                   or its host, commands such as compose down and rm require --context or --api
-  XDG_CONFIG_HOME  contexts are saved in orch/contexts.json in this directory (default ~/.config)
+                   ssh://user@host or unix:///path (default 127.0.0.1:7070);
+                   --api overrides it
+  ORCH_CONTEXT     the context to use if ORCH_API is not set; --context
+                   overrides it
+  ORCH_TOKEN       the token for a remote API, or the join token; a context uses
+                   its own token
+  ORCH_TOKEN_FILE  the path of a file that contains the token; overrides
+                   ORCH_TOKEN
+  DOCKER_CONTEXT   and DOCKER_HOST do not select a cluster. If either refers to
+                   another saved context or its host, commands such as compose
+                   down and rm require --context or --api
+  XDG_CONFIG_HOME  contexts are saved in orch/contexts.json in this directory
+                   (default ~/.config)
   NO_COLOR         if set, disables colours
   TERM             if "dumb", disables colours and cursor movement
 
@@ -47,9 +52,11 @@ Each flag of orch start and orch join can also be set as a variable: ORCH_DATA_D
 
 const formatsText = `Output formats of orch:
 
-  -o table    human-readable; new columns are added last (truncated on a terminal: see --no-trunc)
+  -o table    human-readable; new columns are added last (truncated on a
+              terminal: see --no-trunc)
   -o wide     a table with all columns
-  -o json     the raw API response; errors are problem documents (RFC 9457) on stderr
+  -o json     the raw API response; errors are problem documents (RFC 9457) on
+              stderr
   -o ndjson   the same, with one item per line
   -o csv      all columns under fixed names; times in RFC 3339, memory in bytes
   -o name     names only, like -q
@@ -79,10 +86,12 @@ const exitCodesText = `Exit codes of orch:
   1    any error not listed below
   2    invalid usage or specification; nothing was stored
   3    job, task, node, volume, secret, context or auction not found
-  4    the object already exists or was changed concurrently, or the request was refused
-  5    accepted, but not everything is running (no capacity, or timed out); or a check
-       was inconclusive
-  6    a task, a job, a node or a check failed; or something needs attention (orch status)
+  4    the object already exists or was changed concurrently, or the request was
+       refused
+  5    accepted, but not everything is running (no capacity, or timed out); or a
+       check was inconclusive
+  6    a task, a job, a node or a check failed; or something needs attention
+       (orch status)
   7    the API is unreachable, or the node is not ready
   8    permission denied: the token is missing or invalid
   9    orch logs could not read all lines of a current attempt
@@ -129,12 +138,7 @@ func addHelp(root *cobra.Command) {
 
 // helpWidth returns the width of the terminal that cmd prints to.
 func helpWidth(cmd *cobra.Command) int {
-	if file, ok := cmd.OutOrStdout().(*os.File); ok {
-		if width, _, err := term.GetSize(int(file.Fd())); err == nil && width > 0 {
-			return width
-		}
-	}
-	return defaultHelpWidth
+	return cmp.Or(output.Width(cmd.OutOrStdout()), defaultHelpWidth)
 }
 
 // fieldsOf returns the row of orch help formats that lists the fields of T for templates, under the label name.
@@ -145,7 +149,8 @@ func fieldsOf[T any](name string) string {
 			fields = append(fields, "."+f.Name)
 		}
 	}
-	return fmt.Sprintf("  %-9s %s\n", name, strings.Join(fields, " "))
+	lines := output.WrapAfter(fmt.Sprintf("  %-9s ", name), strings.Join(fields, " "), defaultHelpWidth)
+	return strings.Join(lines, "\n") + "\n"
 }
 
 // helpText returns the help of a command or topic, wrapped to width.
@@ -176,7 +181,7 @@ func helpText(cmd *cobra.Command, width int, full bool) string {
 		usage = append(usage, "  "+strings.TrimSuffix(cmd.CommandPath(), cmd.Name())+alias)
 	}
 	section("Usage:", usage)
-	section("Examples:", wrapExamples(cmd.Example, width))
+	section("Examples:", []string{cmd.Example})
 
 	for _, group := range cmd.Groups() {
 		section(group.Title, commandLines(cmd, width, func(c *cobra.Command) bool { return c.IsAvailableCommand() && c.GroupID == group.ID }))
@@ -207,6 +212,30 @@ func helpText(cmd *cobra.Command, width int, full bool) string {
 	return strings.Join(blocks, "\n\n") + "\n"
 }
 
+// wrapText reflows the paragraphs of text to width. It leaves indented lines alone, so lists, tables and examples in help must be written
+// to fit into defaultHelpWidth.
+func wrapText(text string, width int) []string {
+	var lines, paragraph []string
+	endParagraph := func() {
+		if len(paragraph) > 0 {
+			lines = append(lines, output.WrapAfter("", strings.Join(paragraph, " "), width)...)
+			paragraph = nil
+		}
+	}
+
+	for line := range strings.SplitSeq(strings.ReplaceAll(text, "\t", "  "), "\n") { // cobra indents with tabs
+		if line != "" && !strings.HasPrefix(line, " ") {
+			paragraph = append(paragraph, strings.Fields(line)...)
+			continue
+		}
+
+		endParagraph()
+		lines = append(lines, line)
+	}
+	endParagraph()
+	return lines
+}
+
 func descriptionLines(text string, width int) []string {
 	lines := wrapText(strings.TrimSpace(text), width-2)
 	for i, line := range lines {
@@ -222,7 +251,7 @@ func commandLines(cmd *cobra.Command, width int, wanted func(*cobra.Command) boo
 			t.Add("  "+c.Name(), c.Short)
 		}
 	}
-	return wrapText(strings.Join(t.Lines(), "\n"), width)
+	return t.Fit(width)
 }
 
 func flagLines(flags *pflag.FlagSet, width int, full bool) []string {
@@ -262,7 +291,7 @@ func flagLines(flags *pflag.FlagSet, width int, full bool) []string {
 			lines = append(lines, r.name)
 			label = indent
 		}
-		lines = append(lines, fill(label, indent, strings.Fields(r.about), width)...)
+		lines = append(lines, output.WrapAfter(label, strings.Join(strings.Fields(r.about), " "), width)...)
 	}
 	return lines
 }

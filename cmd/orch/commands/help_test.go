@@ -60,8 +60,9 @@ func TestHelpOfEachCommand(t *testing.T) {
 		if cmd.Example == "" {
 			t.Errorf("%s has no example", cmd.CommandPath())
 		}
-		for line := range strings.SplitSeq(cmd.Example, "\n") {
-			if !strings.HasPrefix(line, "  ") || !strings.Contains(line, "orch ") {
+		for line := range strings.SplitSeq(strings.ReplaceAll(cmd.Example, "\\\n", ""), "\n") {
+			isComment := strings.HasPrefix(line, "  # ")
+			if !isComment && (!strings.HasPrefix(line, "  ") || !strings.Contains(line, "orch ")) {
 				t.Errorf("%s: the example %q is not indented, or not of orch", cmd.CommandPath(), line)
 			}
 		}

@@ -20,7 +20,7 @@ func printedHelp(t *testing.T, line string) string {
 
 // unwrapped returns the words of text on one line.
 func unwrapped(text string) string {
-	return strings.Join(strings.Fields(strings.ReplaceAll(text, " \\\n", " ")), " ")
+	return strings.Join(strings.Fields(text), " ")
 }
 
 func TestHelpFits80Columns(t *testing.T) {
@@ -64,7 +64,7 @@ func TestFullHelpOmitsNothing(t *testing.T) {
 		})
 
 		got := unwrapped(commands.HelpText(cmd, 80, true))
-		for want := range strings.Lines(strings.ReplaceAll(source, " # ", "\n")) {
+		for want := range strings.Lines(source) {
 			if !strings.Contains(got, unwrapped(want)) {
 				t.Errorf("%s: got no %q in the full help", cmd.CommandPath(), want)
 			}
@@ -103,13 +103,9 @@ func TestFlagCompletionOmitsDetails(t *testing.T) {
 func TestWrapText(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{"paragraphs", "one two\nthree four five six\n\nseven", "one two three four five\nsix\n\nseven"},
-		{"list", "  - one orch two three four\n    five\n  - six", "  - one orch two three\n    four five\n  - six"},
-		{"table", "  a b  see orch ps for the\n       rest\n  c    d", "  a b  see orch ps for\n       the rest\n  c    d"},
 		{"long word", "see https://example.org/a/long/path now", "see\nhttps://example.org/a/long/path\nnow"},
-		{"code", "  question: is this line too long?\n  nodes: 3", "  question: is this line too long?\n  nodes: 3"},
-		{"quotes", `  orch run --at "0 3 * * *" sh -c 'a;  b'`, "  orch run --at \\\n    \"0 3 * * *\" sh -c \\\n    'a;  b'"},
-		{"distant comment", "  orch ps              # tasks", "  orch ps  # tasks"},
-		{"long comment", "  sudo orch ps  # lists the tasks of all jobs", "  # lists the tasks of\n  # all jobs\n  sudo orch ps"},
+		{"indented lines", "one\n  - two three four five six\n    seven\neight", "one\n  - two three four five six\n    seven\neight"},
+		{"tab", "\torch ps", "  orch ps"},
 	} {
 		if got := strings.Join(commands.WrapText(c.text, 24), "\n"); got != c.want {
 			t.Errorf("%s: got\n%s\nwant\n%s", c.name, got, c.want)

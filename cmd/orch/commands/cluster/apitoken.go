@@ -25,7 +25,8 @@ func NewAPITokenCommand(env *console.Env) *cobra.Command {
 one of these roles:
 
   read    read-only access, without the values of variables and secrets
-  deploy  can also change the jobs of its projects, and read their logs and variables
+  deploy  can also change the jobs of its projects, and read their logs and
+          variables
   admin   full access, like the token from orch token --api
 
 By default the API listens on loopback. There, root, the agent's user and the group that owns

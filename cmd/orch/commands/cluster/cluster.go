@@ -91,7 +91,8 @@ ORCH_API and the context.
 
 Anyone with an unencrypted backup can read all secrets and join the cluster.`,
 		Example: `  orch cluster backup /root/cluster.orch
-  ORCH_API=ssh://root@first orch cluster backup --passphrase-file passphrase cluster.orch`,
+  ORCH_API=ssh://root@first orch cluster backup --passphrase-file passphrase \
+    cluster.orch`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "-" && env.IsTerminal(env.Stdout) {
 				return exit.Usagef("refusing to write a backup to a terminal, because it contains the cluster key; specify a file")

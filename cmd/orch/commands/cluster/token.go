@@ -27,7 +27,8 @@ If ORCH_API or a context points to another cluster, the command fails unless you
 --data-dir. With --ca, it fetches the certificate from that cluster, since the certificate is
 public.`,
 		Example: `  (umask 077; orch token > token)          # a file that only you can read
-  orch token --ca > ca.pem; curl --cacert ca.pem -H "Authorization: Bearer $(orch token --api)" https://10.0.0.5:7070/v1/jobs`,
+  orch token --ca > ca.pem; curl --cacert ca.pem -H \
+    "Authorization: Bearer $(orch token --api)" https://10.0.0.5:7070/v1/jobs`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var remoteCA string

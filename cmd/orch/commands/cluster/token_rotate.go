@@ -42,7 +42,8 @@ which to revoke. Tokens used with https:// must be created again, because they c
 fingerprint of the old key. Anyone with the old key could impersonate a node to clients that use
 them.`,
 		Example: `  orch token rotate --without vps2
-  orch token rotate --without vps2 --revoke ci --yes    # only if you recognize every node`,
+  # only if you recognize every node
+  orch token rotate --without vps2 --revoke ci --yes`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return cli.WithClient(env, cmd, r.run)

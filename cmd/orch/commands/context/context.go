@@ -26,7 +26,8 @@ and an optional token. The context named default is the local agent. Commands co
 first of these that applies:
 
   1. --api, then ORCH_API
-  2. --context, then ORCH_CONTEXT, then the context selected with orch context use
+  2. --context, then ORCH_CONTEXT, then the context selected with orch \
+    context use
   3. the local agent, if this host has one, even if it is stopped
   4. the first context created by orch install
 

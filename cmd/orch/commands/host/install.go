@@ -62,7 +62,7 @@ Hosts with the orch package use the packaged binary and unit.
 The addresses are saved as a context named after the first host. It becomes the default if you
 have no other context and no local agent.`,
 		Example: `  orch install root@first root@second root@third
-  orch install root@first admin@fourth                    # adds a host to the cluster of first
+  orch install root@first admin@fourth  # adds a host to the cluster of first
   orch install --from dist --env ORCH_ALLOW=host-mounts root@pi`,
 		Args: machine.SomeMachines,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {

@@ -201,7 +201,7 @@ func (e *explainCommand) width() int { return output.Width(e.env.Stdout) }
 
 func (e *explainCommand) printLines(lines []string) error {
 	for _, line := range lines {
-		if err := output.Prose(e.env.Stdout, output.Clean(line)+"\n"); err != nil {
+		if _, err := fmt.Fprintln(e.env.Stdout, output.Clean(line)); err != nil {
 			return err
 		}
 	}

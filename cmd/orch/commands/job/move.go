@@ -64,9 +64,10 @@ contents of the directory.
 After orch cluster restore, a task that is waiting for a volume requires --without-data to start
 without it. To adopt a volume that exists on a node, use orch volume create.`,
 		Example: `  orch move pg.0 vps2
-  orch move pg.0                                    # its node is lost: start with a copy, if there is one
-  orch move pg.0 vps3 --without-data                # start empty, or with what vps3 has
-  orch stop pg && ssh vps1 rsync -a /srv/pg/ vps2:/srv/pg/ && orch move pg.0 vps2 && orch restart pg`,
+  orch move pg.0  # its node is lost: start with a copy, if there is one
+  orch move pg.0 vps3 --without-data  # start empty, or with what vps3 has
+  orch stop pg && ssh vps1 rsync -a /srv/pg/ vps2:/srv/pg/ && orch move pg.0 \
+    vps2 && orch restart pg`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			args = cli.ResolveFirstService(env, cmd, args)
 			if err := checkMoveArguments(cmd, args); err != nil {

@@ -92,10 +92,10 @@ func taskPrinter(env *console.Env, wholeIDs bool) output.Printer[api.Task] {
 				}
 				return strconv.Itoa(t.Restarts)
 			}},
-			{Head: "CPUS", Key: "cpus", Minor: 4, Cell: func(t api.Task) string { return t.Resources.CPUs.String() }},
-			{Head: "MEMORY", Key: "memory", Minor: 5, Cell: func(t api.Task) string { return t.Resources.Memory.String() },
+			{Head: "CPUS", Key: "cpus", Minor: 3, Cell: func(t api.Task) string { return t.Resources.CPUs.String() }},
+			{Head: "MEMORY", Key: "memory", Minor: 4, Cell: func(t api.Task) string { return t.Resources.Memory.String() },
 				Value: func(t api.Task) string { return jobview.InBytes(t.Resources.Memory) }},
-			{Head: "PORTS", Key: "ports", Minor: 3, Cell: func(t api.Task) string { return jobview.PortsCell(t.Ports) },
+			{Head: "PORTS", Key: "ports", Cell: func(t api.Task) string { return jobview.PortsCell(t.Ports) },
 				Value: func(t api.Task) string { return jobview.PortsText(t.Ports) }},
 			{Head: "ATTEMPT", Key: "attempt", Wide: true, Cell: func(t api.Task) string { return t.Attempt }},
 			{Head: "DRIVER", Key: "driver", Wide: true, Cell: func(t api.Task) string { return t.Driver }},

@@ -20,7 +20,7 @@ func NewRemoveCommand(env *console.Env) *cobra.Command {
 		Short:      "Remove jobs and their tasks",
 		Long:       "Remove jobs, and wait until their tasks have stopped.\n\nNamed volumes are kept unless --volumes is given, which deletes them without confirmation and\nprints their names. Use --dry-run to preview. External and adopted volumes, volumes of other\nprojects, and volumes that the jobs only read are always kept.\n\nFor four weeks (one week for a batch job), a new job with the same name is placed on the node\nthat has the removed job's host directories.",
 		Example: `  orch rm web
-  orch rm -p shop --volumes                              # the whole project, including its data
+  orch rm -p shop --volumes  # the whole project, including its data
   orch jobs -q -f label=stage=test | xargs orch rm`,
 	})
 	cmd.Flags().BoolVarP(&options.Force, "force", "f", false, "kill the tasks at once, without a stop signal")

@@ -25,7 +25,8 @@ The exit code is 5 on timeout, and 6 if a batch job has failed and will not be t
 
 By default, the command waits up to ten minutes for the jobs to be running. To wait for the
 result of a batch job, use --for complete --timeout 0.`,
-		Example: `  orch run -d --type batch --name import -- import.sh && orch wait --for complete --timeout 0 import
+		Example: `  orch run -d --type batch --name import -- import.sh && orch wait --for \
+    complete --timeout 0 import
   orch wait --for gone --timeout 30s web`,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			names = cli.ResolveServices(env, cmd, names)

@@ -35,9 +35,10 @@ func NewLabCommand(env *console.Env) *cobra.Command {
 		Short: "Run a local test cluster and inject failures",
 		Long: `Run a cluster of real nodes on this host and inject failures by hand. Use it to learn or teach
 how orch recovers, or to see what your job does when a node fails.`,
-		Example: `  eval "$(sudo orch lab up -n 5 || echo false)"              # other commands now use this cluster
+		Example: `  # other commands now use this cluster
+  eval "$(sudo orch lab up -n 5 || echo false)"
   orch run --name web --replicas 9 --driver process sleep 1d
-  sudo orch lab unplug n3                                    # and see orch ps -w
+  sudo orch lab unplug n3  # and see orch ps -w
   sudo orch lab cut n1,n2/n3,n4,n5
   sudo orch lab heal
   sudo orch lab down`,
@@ -133,7 +134,8 @@ With --nat, two nodes are public servers (one if there are fewer than four nodes
 nodes are in two private networks behind NAT, connected through a relay. This requires root and
 the process driver.`,
 		Example: `  eval "$(sudo orch lab up -n 5 || echo false)"
-  eval "$(sudo orch lab up --nat || echo false)"     # two servers, and three nodes behind NAT`,
+  # two servers, and three nodes behind NAT
+  eval "$(sudo orch lab up --nat || echo false)"`,
 		Annotations: map[string]string{forEval: "true"},
 		Args:        cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -386,7 +388,8 @@ func newLabCutCommand(env *console.Env) *cobra.Command {
 		Long:  "Partition nodes from some or all other nodes.\n\n" + anyNodeHelp,
 		Example: `  orch lab cut n1,n2/n3,n4,n5
   orch lab cut n3
-  orch lab cut --one-way n1/n2     # drops packets from n1 to n2, but not from n2 to n1`,
+  # drops packets from n1 to n2, but not from n2 to n1
+  orch lab cut --one-way n1/n2`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			from, to, both := strings.Cut(args[0], "/")

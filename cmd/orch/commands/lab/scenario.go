@@ -46,9 +46,11 @@ func exampleScenario() string {
 
 // scenarioReference returns the part of the help text that lists the steps, node selectors and measures of scenario files.
 func scenarioReference() string {
+	const tableWidth = 76 // help has 80 columns, and indents these tables by four
+
 	var b strings.Builder
 	list := func(title string, t *output.Table) {
-		fmt.Fprintf(&b, "%s:\n\n  %s\n\n", title, strings.Join(t.Lines(), "\n  "))
+		fmt.Fprintf(&b, "%s:\n\n  %s\n\n", title, strings.Join(t.Fit(tableWidth), "\n  "))
 	}
 	steps := &output.Table{}
 	for _, k := range experiment.Kinds {

@@ -57,8 +57,10 @@ Terms that you omit keep their weight. Only the first three differ between simul
 With --weights or --repeat, each run shuffles the rows, and the table shows medians with their
 95% confidence intervals. With -o json, comparison[].results has the values of each run.`,
 		Example: `  orch simulate --nodes nodes.csv --tasks tasks.csv --pack
-  orch simulate --nodes nodes.csv --tasks tasks.csv --weights fit=2,balance=0 --weights siblings=0 --repeat 20
-  orch simulate --nodes nodes.csv --tasks tasks.csv -o json | jq .allocated.cpu.first_refusal`,
+  orch simulate --nodes nodes.csv --tasks tasks.csv --weights fit=2,balance=0 \
+    --weights siblings=0 --repeat 20
+  orch simulate --nodes nodes.csv --tasks tasks.csv -o json | jq \
+    .allocated.cpu.first_refusal`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if nodes == "" || tasks == "" {

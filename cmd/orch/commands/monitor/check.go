@@ -40,7 +40,8 @@ func NewCheckCommand(env *console.Env) *cobra.Command {
 list any inconsistencies. In a healthy cluster:
 
   - all nodes have the same cluster state, and agree on which nodes are alive;
-  - each desired task runs once, on the recorded node and with the recorded specification;
+  - each desired task runs once, on the recorded node and with the recorded
+    specification;
   - nothing else runs, and no node exceeds its capacity;
   - no disk is full, and the image of each job is on a node or in a registry.
 
@@ -48,15 +49,16 @@ The cluster can change during a check, so the command repeats the check until th
 or --wait expires. Findings have these kinds:
 
   violation   a problem that was found in every round
-  unsettled   a problem that changed between rounds, is being resolved, or may normally
-              last longer than --wait
+  unsettled   a problem that changed between rounds, is being resolved, or may
+              normally last longer than --wait
   silent      a node did not report, so its state is unknown
-  not_served  a desired task is not running, or a node cannot open an ingress port, for a
-              known reason
+  not_served  a desired task is not running, or a node cannot open an ingress
+              port, for a known reason
   unhealthy   a task is running, but its health checks fail or cannot run
   uncopied    a task's volumes have too few copies, or outdated copies
   alert       an alert, as shown by orch status
-  bound       a task is bound to the node with its data (not a problem; omitted from the table)
+  bound       a task is bound to the node with its data (not a problem;
+              omitted from the table)
 
 The exit code is 6 if there is a violation, 5 if a finding is unsettled or silent, and 0
 otherwise. Alerts do not affect the exit code; to test for alerts, use orch status.`,
@@ -114,7 +116,8 @@ func printFindings(env *console.Env, o output.Options, found []check.Finding, al
 	if len(alerts) == 0 {
 		return nil
 	}
-	return output.Prose(env.Stdout, strings.Join(jobview.AlertsOverview(env.Now(), alerts, len(alerts)), "\n")+"\n")
+	_, err := fmt.Fprintln(env.Stdout, strings.Join(jobview.AlertsOverview(env.Now(), alerts, len(alerts)), "\n"))
+	return err
 }
 
 // checkCluster checks the cluster in rounds until nothing is wrong, the findings will not change, or wait has elapsed. It returns

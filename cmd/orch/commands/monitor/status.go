@@ -143,10 +143,11 @@ func (s *statusCommand) printScreen(ctx context.Context, c console.Client, alert
 	}
 	screen := fmt.Sprintf("Nodes  %s\nJobs   %s\n\n%s\n", jobview.NodesOverview(nodes), jobview.JobsOverview(jobs),
 		s.env.WithTarget(strings.Join(jobview.AlertsOverview(s.env.Now(), alerts, limit), "\n")))
-	if err := output.Prose(s.env.Stdout, screen); err != nil {
+	if _, err := fmt.Fprint(s.env.Stdout, screen); err != nil {
 		return err
 	}
-	return output.Prose(s.env.Stdout, s.env.WithTarget(receiversOff(ctx, c)+riskyLossLine(ctx, c)+suggestRebalance(ctx, c, nodes, jobs)))
+	_, err = fmt.Fprint(s.env.Stdout, s.env.WithTarget(receiversOff(ctx, c)+riskyLossLine(ctx, c)+suggestRebalance(ctx, c, nodes, jobs)))
+	return err
 }
 
 // receiversOff returns a line that names the receivers which are off, or "". That is no alert, since a user has asked for it.

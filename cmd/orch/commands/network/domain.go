@@ -34,27 +34,41 @@ The syntax is NAME[/PATH][:PORT][,OPTION]... Quote options that contain a comma,
 'example.org,"header=Vary:Origin, Cookie"'. In a Compose file, you can also use a mapping with
 name, path, port and the options as keys.
 
-  cert=SECRET       use your own certificate and key. Required for wildcards; * matches one label
+  cert=SECRET       use your own certificate and key. Required for wildcards;
+                    * matches one label
   http              serve only on port 80, without TLS or a redirect
-  h2c               connect to tasks with HTTP/2, unencrypted unless tls is set. No WebSockets
-  tls               connect to tasks or the to= server with TLS, without verifying certificates
-  strip             remove PATH from the request path, and send it in X-Forwarded-Prefix
-  sticky            pin each client to a task by cookie, until the task is replaced or unreachable
+  h2c               connect to tasks with HTTP/2, unencrypted unless tls is
+                    set. No WebSockets
+  tls               connect to tasks or the to= server with TLS, without
+                    verifying certificates
+  strip             remove PATH from the request path, and send it in
+                    X-Forwarded-Prefix
+  sticky            pin each client to a task by cookie, until the task is
+                    replaced or unreachable
   header=NAME:VALUE
-                    set a response header (up to 64); an empty value deletes the header
-  redirect=TARGET   redirect to NAME, /PATH or NAME/PATH, keeping the remaining path and the query
-  to=URL            proxy from each node directly to URL, with the client's Host header.
-                    In a Compose file, any service can set this, even with scale: 0
-  allow=NETWORK     return 403 to other clients. private means RFC 1918, 100.64.0.0/10, loopback,
-                    link-local and unique local addresses. all opens a private name such as wiki.lan,
-                    disables inherited access rules, and confirms the removal of the last rule
-  auth=SECRET       require basic authentication. A wrong password delays that address by a second
+                    set a response header (up to 64); an empty value deletes
+                    the header
+  redirect=TARGET   redirect to NAME, /PATH or NAME/PATH, keeping the
+                    remaining path and the query
+  to=URL            proxy from each node directly to URL, with the client's
+                    Host header. In a Compose file, any service can set this,
+                    even with scale: 0
+  allow=NETWORK     return 403 to other clients. private means RFC 1918,
+                    100.64.0.0/10, loopback, link-local and unique local
+                    addresses. all opens a private name such as wiki.lan,
+                    disables inherited access rules, and confirms the removal
+                    of the last rule
+  auth=SECRET       require basic authentication. A wrong password delays that
+                    address by a second
   forward-auth=SERVICE:PORT/PATH
-                    use a login service (NAME.PROJECT if in another project). Tasks receive its
-                    headers Remote-User, -Groups, -Name, -Email, X-Authentik-* and X-Auth-Request-*
-  auth-header=NAME  pass on another header of the login service. Clients cannot set these headers
+                    use a login service (NAME.PROJECT if in another project).
+                    Tasks receive its headers Remote-User, -Groups, -Name,
+                    -Email, X-Authentik-* and X-Auth-Request-*
+  auth-header=NAME  pass on another header of the login service. Clients
+                    cannot set these headers
   auth-prefix=PATH  route PATH to the login service without requiring a login
-  auth-signin=PATH  redirect clients to PATH when the login service returns 401
+  auth-signin=PATH  redirect clients to PATH when the login service returns
+                    401
 
 An exact name takes precedence over a wildcard, for all paths. So a.example.org/x is rejected
 while another project serves that name through *.example.org, unless your project also has
@@ -73,11 +87,14 @@ func newDomainListCommand(env *console.Env) *cobra.Command {
 		Short:   "List domains with their jobs, certificates and status",
 		Long: `List domains with their jobs, certificates and status. The states are:
 
-  ready        the domain has a certificate. DNS is checked only when a new certificate is needed
+  ready        the domain has a certificate. DNS is checked only when a new
+               certificate is needed
   ordering     a certificate is being ordered, which takes a few seconds
-  uncertified  orders are failing, for example due to missing DNS, a closed port 80 or a rate limit
+  uncertified  orders are failing, for example due to missing DNS, a closed
+               port 80 or a rate limit
   expiring     orders are failing, but the current certificate is still valid
-  staging      browsers do not trust the certificate; run orch domain config --authority letsencrypt
+  staging      browsers do not trust the certificate; run orch domain config
+               --authority letsencrypt
   failing      most requests fail although tasks are ready; see orch logs
   locked       the secret or service for authentication is missing or unusable
   idle         none of the domain's jobs is running
@@ -222,7 +239,8 @@ it does not require --force.
 
 By using a certificate authority, you agree to its terms.`,
 		Example: `  orch domain config --authority letsencrypt-staging
-  orch domain config --authority https://ca.example.org/acme/directory --authority-root root.pem
+  orch domain config --authority https://ca.example.org/acme/directory \
+    --authority-root root.pem
   orch domain config --trusted-proxy 192.0.2.0/24,198.51.100.7`,
 		Args: cli.NoArguments,
 	}
@@ -287,8 +305,9 @@ func newDomainRootCommand(env *console.Env) *cobra.Command {
 		Long: `Print the root certificate that the cluster uses for names ending in .lan, .internal, .home.arpa
 or .localhost. The certificate is public and is valid only for these names. Install it in the
 browsers and systems that visit them. It changes after orch token rotate or a cluster restore.`,
-		Example: "  orch domain root > orch-root.crt && curl --cacert orch-root.crt https://wiki.lan",
-		Args:    cli.NoArguments,
+		Example: `  orch domain root > orch-root.crt && curl --cacert orch-root.crt \
+    https://wiki.lan`,
+		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return cli.WithTimeout(env, cmd, func(ctx context.Context, d console.Client) error {
 				s, err := d.DomainSettings(ctx)

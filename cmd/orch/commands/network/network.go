@@ -43,11 +43,12 @@ setting applies only to that job. To mark a network without Compose:
 
 In an isolated cluster:
 
-  - after a deploy token's last job leaves another project's network, only an admin can
-    reconnect the job, even in a rollback;
-  - a new container's first packets to an IP address may be dropped (TCP retransmits them);
-  - with Docker's userland-proxy: false, ports published with -p are closed to other networks
-    on the same node;
+  - after a deploy token's last job leaves another project's network, only an
+    admin can reconnect the job, even in a rollback;
+  - a new container's first packets to an IP address may be dropped (TCP
+    retransmits them);
+  - with Docker's userland-proxy: false, ports published with -p are closed to
+    other networks on the same node;
   - you can see the rules with nft list ruleset bridge.`,
 	}
 	return cli.Parent(cmd, newNetworkListCommand(env), newIsolateCommand(env), newOpenCommand(env))
@@ -148,7 +149,7 @@ func reportIsolation(ctx context.Context, env *console.Env, c console.Client) (i
 		return false, fmt.Errorf("cannot determine which connections would be blocked: %w", err)
 	}
 	for _, line := range reportLines(report, env.Now()) {
-		_ = output.Prose(env.Stdout, output.Clean(line)+"\n")
+		output.Verbatim(env.Stdout, output.Clean(line)+"\n")
 	}
 	for _, why := range report.Obstacles {
 		env.Report().Errorf("%s", why)

@@ -75,13 +75,13 @@ func servicePrinter() output.Printer[api.NamedService] {
 			{Head: "SERVICE", Key: "name", Cell: func(s api.NamedService) string { return s.Name }},
 			{Head: "PROJECT", Key: "project", Cell: project},
 			{Head: "JOB", Key: "job", Wide: true, Cell: func(s api.NamedService) string { return s.Job }},
-			{Head: "PORTS", Key: "ports", Minor: 1,
+			{Head: "PORTS", Key: "ports",
 				Cell:  func(s api.NamedService) string { return cmp.Or(openPorts(s, jobview.PortsCell), "-") },
 				Value: func(s api.NamedService) string { return openPorts(s, jobview.PortsText) }},
 			{Head: "READY", Cell: func(s api.NamedService) string { return fmt.Sprintf("%d/%d", len(ready(s)), len(s.Tasks)) }},
 			{Key: "ready", Cell: func(s api.NamedService) string { return strconv.Itoa(len(ready(s))) }},
 			{Key: "tasks", Cell: func(s api.NamedService) string { return strconv.Itoa(len(s.Tasks)) }},
-			{Head: "ANSWERS", Key: "answers", List: true, Minor: 2, Cell: func(s api.NamedService) string {
+			{Head: "ANSWERS", Key: "answers", List: true, Minor: 1, Cell: func(s api.NamedService) string {
 				words := output.Texts(ready(s), func(t api.ServiceTask) string { return t.Task + " on " + cmp.Or(t.NodeName, t.Node.Short()) })
 				return cmp.Or(strings.Join(words, ", "), "-")
 			}},

@@ -44,7 +44,8 @@ possible, the task moves without them and a warning is printed.
 Specify nodes by name, short ID or unique ID prefix. Use self for the connected node.`,
 		Example: `  orch node drain vps2
   orch node drain self --timeout 10m
-  orch node drain vps2 --force --timeout 10m                             # stops remaining tasks after ten minutes`,
+  # stops remaining tasks after ten minutes
+  orch node drain vps2 --force --timeout 10m`,
 		Args: cli.NodeNames,
 		RunE: n.run,
 	}

@@ -85,7 +85,8 @@ func (r *rebalanceCommand) plan(ctx context.Context, c console.Client) error {
 	if len(moves) > 0 {
 		fmt.Fprintln(r.env.Stdout)
 	}
-	return output.Prose(r.env.Stdout, "Cannot move:\n"+strings.Join(lines, ""))
+	_, err = fmt.Fprint(r.env.Stdout, "Cannot move:\n"+strings.Join(lines, ""))
+	return err
 }
 
 // stayLines returns a line for those tasks of one job that follow each other in all, and stay for the same reason.

@@ -167,7 +167,8 @@ The same applies to a volume without copies whose node was removed or has lost t
 a backup into the new volume before you start its jobs, as in the second example.`,
 		Example: `  orch volume create pgdata --node vps2
   orch stop pg && orch volume create pgdata --node vps2 &&
-    orch run --name fetch --type batch --restart no --wait --timeout 0 -v pgdata:/data fetch:1 &&
+    orch run --name fetch --type batch --restart no --wait --timeout 0 -v \
+    pgdata:/data fetch:1 &&
     orch rm fetch && orch restart pg`,
 	}
 	cmd.Flags().StringVar(&v.Node, "node", "", "`NODE` for the volume (default the connected node)")

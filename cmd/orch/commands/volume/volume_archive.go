@@ -85,7 +85,8 @@ The data of an existing volume is replaced, after a confirmation or with --yes. 
 the whole archive, so the disk needs space for both versions. Then it stops the volume's tasks,
 replaces the data, and starts them again. The former data is listed by orch volume ls --deleted.`,
 		Example: `  orch volume import pgdata < pgdata.tar
-  docker run --rm -v pgdata:/data:ro busybox tar -cC /data . | orch volume import pgdata --yes`,
+  docker run --rm -v pgdata:/data:ro busybox tar -cC /data . | orch volume \
+    import pgdata --yes`,
 	}
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "replace the data of an existing volume without asking")
 	cmd.RunE = func(cmd *cobra.Command, names []string) error {

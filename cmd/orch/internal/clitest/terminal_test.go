@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/cmd/orch/commands"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/output"
 )
@@ -49,19 +48,59 @@ func wantFit(t *testing.T, width int, text string) {
 	}
 }
 
-func TestCommandsFitTheTerminal(t *testing.T) {
-	var at80 strings.Builder
-	for _, line := range []string{"nodes", "ps", "ps -o wide", "jobs", "status", "services", "explain web", "explain web.1",
-		"history web", "stats --no-stream", "volume ls"} {
+func TestTablesFitTheTerminal(t *testing.T) {
+	for _, line := range []string{"nodes", "ps", "jobs", "services", "history web", "stats --no-stream", "volume ls", "scenario list"} {
 		for _, width := range []int{60, 80, 120} {
 			wantFit(t, width, inTerminal(width, line))
 		}
-		at80.WriteString(inTerminal(80, line))
 	}
-	clitest.CheckGolden(t, "80-columns", at80.String())
+}
 
-	wantFit(t, 60, inTerminal(60, "scenario list"))
-	wantFit(t, 80, inTerminal(80, "scenario list"))
+func TestCommandsIn80Columns(t *testing.T) {
+	var got strings.Builder
+	for _, line := range []string{"nodes", "ps", "ps -o wide", "jobs", "status", "services", "explain web", "explain web.1",
+		"history web", "stats --no-stream", "volume ls"} {
+		got.WriteString(inTerminal(80, line))
+	}
+	clitest.CheckGolden(t, "80-columns", got.String())
+}
+
+func TestPsAndNodesFit80Columns(t *testing.T) {
+	port := func(n int) api.Port { return api.Port{Target: n, Published: n, Protocol: "tcp", Mode: "ingress"} }
+	for _, tt := range []struct {
+		task, node, health string
+		ports              []api.Port
+		want               string
+	}{
+		{"web.0", "vps1", "", []api.Port{port(80)}, "*:80->80/tcp"},
+		{"shop-postgres.0", "hetzner-fsn1-02", "healthy", []api.Port{port(5432)}, "*:5432->5432/tcp"},
+		{"shop-caddy.0", "prod-worker-01", "healthy", []api.Port{port(80), port(443)}, "*:80->80/tcp, *:443->443/tcp"},
+		{"monitoring-grafana.0", "ip-172-31-20-114", "healthy", []api.Port{port(3000)}, "*:3000->3000/tcp"},
+	} {
+		t.Run(tt.task, func(t *testing.T) {
+			task := clitest.Task(0, api.Running, tt.node)
+			task.ID, task.Health, task.Ports, task.Reason = tt.task, tt.health, tt.ports, longReason
+			f := clitest.ExampleCluster()
+			f.TasksAt = clitest.Steps([]api.Task{task})
+			f.NodeList[0].Name = tt.node
+
+			for command, want := range map[string]string{"ps": tt.want, "nodes": tt.node} {
+				got := clitest.Call(f, clitest.Setup{Args: []string{command}, Terminal: true, Width: 80})
+				if !strings.Contains(got.Out, want) {
+					t.Errorf("%s: got\n%swant %q", command, got.Out, want)
+				}
+				wantFit(t, 80, escapes.ReplaceAllString(got.Out, ""))
+			}
+		})
+	}
+}
+
+func TestPsNeverHidesPorts(t *testing.T) {
+	for _, width := range []int{20, 40, 60} {
+		if got, want := inTerminal(width, "ps"), "80->80/tcp"; !strings.Contains(got, want) {
+			t.Errorf("in %d columns, got\n%swant %q", width, got, want)
+		}
+	}
 }
 
 func TestOutputForProgramsIsNotFitted(t *testing.T) {
@@ -75,22 +114,11 @@ func TestOutputForProgramsIsNotFitted(t *testing.T) {
 	clitest.Call(newTroubled(), s).WantOut(t, clitest.Orch(newTroubled(), s.Args...).Out)
 }
 
-func TestHintsAreWrappedWithTheirFlags(t *testing.T) {
+func TestMessagesAreLeftToTheTerminal(t *testing.T) {
 	f := clitest.NewCluster(nil)
 	f.Err = api.Errorf(api.JobNotFound, "no such job").WithHint("to list all the jobs of this cluster, run: orch jobs")
 	got := clitest.Call(f, clitest.Setup{Args: []string{"--api", "n1:7300", "jobs"}, Terminal: true, Width: 60})
-	got.WantErr(t, "error: cannot list jobs: no such job\nhint: to list all the jobs of this cluster, run:\n  orch --api n1:7300 jobs\n")
-}
-
-func TestNoCommandIsBrokenByWrapping(t *testing.T) {
-	help := clitest.Orch(newTroubled(), "--help").Out
-	for _, name := range commands.Names() {
-		first, _, _ := strings.Cut(name, " ")
-		isListed := strings.Contains(help, "\n  "+first+" ")
-		if got := output.Wrap("See: orch "+name+" web", 10); len(got) != 2 && isListed {
-			t.Errorf("got %q, want the command on one line: add it to subcommands in package output", got)
-		}
-	}
+	got.WantErr(t, "error: cannot list jobs: no such job\nhint: to list all the jobs of this cluster, run: orch --api n1:7300 jobs\n")
 }
 
 func TestProgressFitsTheTerminal(t *testing.T) {

@@ -69,9 +69,6 @@ func (w *hintWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// WriteProse adds the flags before [output.Prose] wraps text, since they make its lines longer.
-func (w *hintWriter) WriteProse(text string) error { return output.Prose(w.to, w.rewrite(text)) }
-
 // Width implements the method that [output.Width] uses.
 func (w *hintWriter) Width() int { return output.Width(w.to) }
 

@@ -42,11 +42,10 @@ func printed(t *testing.T, width int, o output.Options) string {
 
 func TestTableFitsTheTerminal(t *testing.T) {
 	const allColumns = `
-TASK    STATE    MEMORY  AGE
+TASK    STATE    MEMORY  AGE  REASON
 web.0   running  64MiB   2m
 日本.1  pending  1GiB    3s
-  REASON: no node has capacity; see:
-  orch explain web.1
+  no node has capacity; see: orch explain web.1
 `
 	for _, tt := range []struct {
 		name    string
@@ -67,13 +66,51 @@ web.0   running  2m
                       orch explain web.1
 (-o wide shows MEMORY)
 `},
-		{"hiding is not enough", 40, onTerminal, allColumns},
+		{"hiding is not enough", 40, onTerminal, `
+TASK    STATE    REASON
+web.0   running
+日本.1  pending
+  no node has capacity; see: orch
+  explain web.1
+(-o wide shows MEMORY, AGE)
+`},
+		{"the other columns are too wide", 20, output.Options{Format: "wide"}, `
+TASK    STATE    MEMORY  AGE  REASON
+web.0   running  64MiB   2m
+日本.1  pending  1GiB    3s   no node has capacity; see: orch explain web.1
+`},
 		{"-o wide", 50, output.Options{Format: "wide", MaxCell: 60}, allColumns},
 		{"--no-trunc", 50, output.Options{Format: "table"}, allColumns},
 		{"a command without -o wide", 50, output.Options{Format: "table", MaxCell: 60, NoWide: true}, allColumns},
 	} {
 		if got := printed(t, tt.width, tt.options); got != tt.want {
 			t.Errorf("%s: got%swant%s", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestLastColumnWraps(t *testing.T) {
+	for _, tt := range []struct {
+		name string
+		row  []string
+		want []string // in 30 columns
+	}{
+		{"it fits exactly", []string{"n1", "twenty-six columns of text"}, []string{"n1  twenty-six columns of text"}},
+		{"one column more", []string{"n1", "twenty-six columns of texts"}, []string{"n1  twenty-six columns of", "    texts"}},
+		{"a command is like other words", []string{"n1", "to see the cause: orch explain web"},
+			[]string{"n1  to see the cause: orch", "    explain web"}},
+		{"wide characters", []string{"日", "日本語の名前 日本語の名前 日本"}, []string{"日  日本語の名前 日本語の名前", "    日本"}},
+		{"a word longer than the column", []string{"n1", "see registry.example.org/shop/db"},
+			[]string{"n1", "  see", "  registry.example.org/shop/db"}},
+		{"a word longer than the terminal", []string{"n1", "registry.example.org/shop/database is gone"},
+			[]string{"n1", "  registry.example.org/shop/database", "  is gone"}},
+		{"other columns do not wrap", []string{"a first cell of many words", "ok"}, []string{"a first cell of many words  ok"}},
+		{"a single column", []string{"registry.example.org/shop/database is gone"}, []string{"registry.example.org/shop/database", "is gone"}},
+		{"no column", nil, []string{""}},
+	} {
+		table := output.Table{Rows: [][]string{tt.row}}
+		if got := table.Fit(30); !slices.Equal(got, tt.want) {
+			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}
 }
@@ -120,8 +157,16 @@ func TestFitLosesNothing(t *testing.T) {
 		sortedWords := func(lines []string) []string { return slices.Sorted(strings.FieldsSeq(strings.Join(lines, " "))) }
 
 		got, plain := table.Fit(width), table.Lines()
-		if slices.ContainsFunc(got, tooWide) || !slices.Equal(sortedWords(got), sortedWords(plain)) {
-			t.Errorf("got %q, want the words of %q in %d columns", got, plain, width)
+		if !slices.Equal(sortedWords(got), sortedWords(plain)) {
+			t.Errorf("got %q, want the words of %q", got, plain)
+		}
+
+		var others output.Table // with the narrowest possible last column
+		for _, row := range table.Rows {
+			others.Add(append(slices.Clone(row[:columns-1]), "x")...)
+		}
+		if slices.ContainsFunc(got, tooWide) && !slices.ContainsFunc(others.Lines(), tooWide) {
+			t.Errorf("got %q, want at most %d columns", got, width)
 		}
 		if !slices.ContainsFunc(plain, tooWide) && !slices.Equal(got, plain) {
 			t.Errorf("got %q, want %q, which fits", got, plain)
@@ -133,22 +178,9 @@ func TestWrap(t *testing.T) {
 	for _, want := range []string{ // each ¶ is a line break in 30 columns
 		"a line that fits  stays",
 		"a sentence wraps between its¶  words",
-		"  an indented sentence keeps¶    its indentation",
-		"Nodes  2 ready, 1 unreachable¶       (n2)",
+		"    an indented line keeps its¶  indentation",
 		"日本語の名前 日本語の名前¶  日本語の名前",
-		"the name¶a-name-that-is-wider-than-the-terminal¶  stays",
-		"it failed. To undo:¶  orch rollback web 2; or wait",
-		"see the log:¶  orch logs web --tail 100 ·¶  orch ps",
-		"give it another name with¶  --name NAME",
-		"remove the old ones with¶  orch rm web and try again",
-		"to turn them on again:¶  orch notify on",
-		"to start it, run:¶orch run x sh -c 'a; b and c' --rm",
-		"to build the image:¶  docker build -t app . --pull",
-		"to do so, run:¶  mount /dev/sdb1 /srv/data",
-		"this version of orch ignores¶  the key",
-		"      a command of an alert is never wrapped",
-		"  orch deploy, or any other indented command",
-		"  | the output of a task is not prose",
+		"the name¶  a-name-that-is-wider-than-the-terminal¶  stays",
 	} {
 		lines := strings.Split(want, "¶")
 		line := lines[0]

@@ -39,16 +39,6 @@ func (s *Screen) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// WriteProse is like [Screen.Write], and wraps text as [output.Prose] does.
-func (s *Screen) WriteProse(text string) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.clear()
-	err := output.Prose(s.out, text)
-	s.draw()
-	return err
-}
-
 // Width implements the method that [output.Width] uses.
 func (s *Screen) Width() int { return output.Width(s.out) }
 
@@ -63,7 +53,7 @@ func (s *Screen) Show(name string, lines []string) {
 	}
 }
 
-// all returns the lines of all blocks, wrapped to the terminal unless that makes too many.
+// all returns the lines of all blocks, wrapped to the terminal unless that makes too many. Without wrapping, [Screen.draw] cuts long lines.
 func (s *Screen) all() []string {
 	var lines, wrapped []string
 	for _, name := range s.names {

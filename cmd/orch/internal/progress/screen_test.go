@@ -3,6 +3,7 @@ package progress_test
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
@@ -30,13 +31,26 @@ func TestScreen(t *testing.T) {
 	}
 }
 
+// TestScreenCountsOneRowForALineThatCannotWrap relies on ?7l, with which the terminal cuts the line.
+func TestScreenCountsOneRowForALineThatCannotWrap(t *testing.T) {
+	for _, line := range []string{"a-word-wider-than-the-terminal", strings.Repeat("too many rows ", 30)} {
+		out := &clitest.Screen{Columns: 10}
+		s := progress.NewScreen(out, "a")
+		s.Show("a", []string{line})
+		s.Show("a", nil)
+		if got, want := out.String(), "\x1b[?7l"+line+"\x1b[?7h\n\x1b[1F\x1b[J"; got != want {
+			t.Errorf("got %q\nwant %q", got, want)
+		}
+	}
+}
+
 func TestScreenErasesWrappedLines(t *testing.T) {
 	out := &clitest.Screen{Columns: 10}
 	s := progress.NewScreen(out, "a")
 	s.Show("a", []string{"one two three"})
 	output.ReportTo(s).Notef("four five six")
 	const block = "\x1b[?7lone two\n  three\x1b[?7h\n"
-	if got, want := out.String(), block+"\x1b[2F\x1b[Jfour five\n  six\n"+block; got != want {
+	if got, want := out.String(), block+"\x1b[2F\x1b[Jfour five six\n"+block; got != want {
 		t.Errorf("got %q\nwant %q", got, want)
 	}
 }
