@@ -105,7 +105,8 @@ func TestLastColumnWraps(t *testing.T) {
 		{"a word longer than the terminal", []string{"n1", "registry.example.org/shop/database is gone"},
 			[]string{"n1", "  registry.example.org/shop/database", "  is gone"}},
 		{"other columns do not wrap", []string{"a first cell of many words", "ok"}, []string{"a first cell of many words  ok"}},
-		{"a single column", []string{"registry.example.org/shop/database is gone"}, []string{"registry.example.org/shop/database", "is gone"}},
+		{"a single column", []string{"registry.example.org/shop/database is gone"},
+			[]string{"registry.example.org/shop/database", "is gone"}},
 		{"no column", nil, []string{""}},
 	} {
 		table := output.Table{Rows: [][]string{tt.row}}
