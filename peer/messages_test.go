@@ -58,7 +58,7 @@ func TestMoveBlamesHungDisk(t *testing.T) {
 		"target and its engine": {engineDelay: 5 * time.Minute, want: "the disk of %s has failed"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withBreakable(t, job, 0, func(t *testing.T, b breakable) {
+			withBreakable(t, job, func(t *testing.T, b breakable) {
 				target, asked := b.Rest(b.victim)[0], b.Rest(b.victim)[1]
 				hung := target
 				if tt.onSource {

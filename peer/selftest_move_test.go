@@ -17,7 +17,7 @@ func TestMoveTestsDiskOfTarget(t *testing.T) {
 			job := withVolume()
 			job.Copies = 1 // so that only one of the two targets has a copy
 
-			withBreakable(t, job, 0, func(t *testing.T, b breakable) {
+			withBreakable(t, job, func(t *testing.T, b breakable) {
 				target := b.Rest(b.victim)[i]
 				b.set(hungDisk, target)
 				b.Did(b.victim.Agent.MoveTask(t.Context(), "db.0", api.Moving{Node: target.Name}))
@@ -34,7 +34,7 @@ func TestMoveTestsDiskOfTarget(t *testing.T) {
 func TestHandoverIsListedAsStopping(t *testing.T) {
 	job := withVolume()
 	job.Copies = 2
-	withBreakable(t, job, 0, func(t *testing.T, b breakable) {
+	withBreakable(t, job, func(t *testing.T, b breakable) {
 		target := b.Rest(b.victim)[0]
 		observer := b.Rest(b.victim)[1]
 		state := func() api.TaskState {

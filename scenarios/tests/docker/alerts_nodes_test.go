@@ -23,9 +23,9 @@ func TestDockerAlertsOfMachine(t *testing.T) {
 	m1.Agent(ctx, "orch start")
 	m2.Agent(ctx, "orch start")
 	mustJoin(m2, ctx, m1, "192.0.2.1")
-	user := rig.Onlooker{t, func(ctx context.Context) ([]byte, error) {
+	user := rig.Onlooker{T: t, Get: func(ctx context.Context) ([]byte, error) {
 		return m1.Shell(ctx, "orch status -o json || [ $? = 6 ]").Output() // 6 says that there are alerts
-	}, m1.Shell}
+	}, Shell: m1.Shell}
 	user.Awaits(ctx)
 
 	m2.Must("docker run -d --name other --stop-timeout 0 -p 8080:80 tiny:1 sleep")
