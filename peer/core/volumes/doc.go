@@ -22,7 +22,7 @@
 // # Creation
 //
 // Before a task starts, its node creates the task's volumes and stores their records. If two nodes do so at once, the later one withdraws
-// its volumes. Volumes that no task ever ran with are released again. See create.go and settle.go. A record also notes for whom the volume
+// its volumes. Volumes that no task ever ran with are released again. See create*.go and settle.go. A record also notes for whom the volume
 // was created, which determines whether it is deleted with its jobs: see origin.go.
 //
 // # Migration
