@@ -19,11 +19,11 @@ LINT      = $(TOOL) golangci-lint
 # No source file depends on the architecture, so this and make lint vet all code.
 VET_MACOS = GOGC=400 GOOS=darwin GOARCH=arm64 go vet ./...
 
-# .ci/suite/groups.go defines which tests each target runs. GOGC=400 trades memory for speed,
+# .ci/suite/groups.go defines which directories each target tests. GOGC=400 trades memory for speed,
 # because the tests run thousands of nodes on as few as two cores.
 SUITE = go build -o .cache/suite ./.ci/suite && GOGC=400 ORCH_BIN='$(CURDIR)/bin/orch' exec .cache/suite
 
-.PHONY: help build dist quick test test-all test-random test-stores test-unprivileged test-vm preflight stress page race fuzz soak client check lint vuln demo demo-stop sim bench docs clean
+.PHONY: help build dist test test-all test-random test-stores test-unprivileged test-vm preflight stress fuzz soak client check lint vuln demo demo-stop sim bench docs clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -42,27 +42,26 @@ dist: ## build archives, .deb and .rpm packages, and checksums in DIST=dist (for
 	go run ./.ci/dist -version '$(VERSION)' -programs '$(DIST)/.programs' -o '$(DIST)' $(PLATFORMS)
 	@rm -r '$(DIST)/.programs'
 
-quick: ## run the unit tests
-	@$(SUITE) quick
-
-test: build ## run make quick, whole nodes in virtual time, and a smoke test with real nodes
+test: build ## run go test -short ./... and a smoke test with real nodes
 	@$(SUITE) test
 
-test-all: build ## run make test and the simulator, Docker, systemd, browser and race tests (AFTER=test skips make test)
-	@$(SUITE) -after '$(AFTER)' test-all
+test-all: build ## run make test, all tests that -short skips, and the Docker, systemd, browser and race tests (AFTER=test skips make test)
+	@$(SUITE) $(if $(AFTER),,test) test-all
 
 # A seed does not determine these runs, so CI leaves them out. Each test skips itself unless a flag or variable asks for it.
 FIRST ?= 1
 RANDOM_TEST = GOGC=400 ORCH_TEST_INTEGRATION=1 ORCH_BIN='$(CURDIR)/bin/orch' go test -count=1 -timeout 1h
 
-test-random: build ## run the tests that draw random steps on virtual and real clusters, starting at the seed FIRST=1 (not in CI)
+test-random: build ## run the long tests: random steps on virtual and real clusters from the seed FIRST=1, and mutations of the core (not in CI)
 	failed=0; \
 	$(RANDOM_TEST) ./scenarios/tests/year -run '^(TestYear|TestSeeds)$$' -first $(FIRST) -years 30 -seeds 6 || failed=1; \
 	ORCH_BUBBLE_SEED=$(FIRST) ORCH_BUBBLE_RUNS=12 $(RANDOM_TEST) ./peer -run '^TestClusterRandom$$' || failed=1; \
 	$(RANDOM_TEST) ./peer/requests -run '^(TestRequestsForOneJobAreLinearizable|TestRetriesTakeEffectOnceUnderFaults)$$' \
 		-histories || failed=1; \
-	SEED=$(FIRST) $(RANDOM_TEST) ./scenarios -run '^(TestRetriesDuringAStall|TestRequests|TestSameAsDockerCompose)$$' \
-		-histories -requests.random 3000 -diff.default || failed=1; \
+	SEED=$(FIRST) $(RANDOM_TEST) ./scenarios/tests/nodes -run '^(TestRetriesDuringAStall|TestRequests)$$' \
+		-histories -requests.random 3000 || failed=1; \
+	$(RANDOM_TEST) ./scenarios/tests/docker -run '^TestSameAsDockerCompose$$' -diff.default || failed=1; \
+	$(RANDOM_TEST) ./scenarios/tests/sim -run '^TestMutationsAreCaught$$' -mutations || failed=1; \
 	exit $$failed
 
 test-stores: build ## repeat tests with other Docker versions, image stores and releases, and with a registry (needs root and docker-registry)
@@ -73,34 +72,24 @@ UNPRIVILEGED = setpriv --bounding-set=-sys_admin,-net_admin --inh-caps=-sys_admi
 
 test-unprivileged: build ## repeat the demo and the tests of network namespaces without CAP_SYS_ADMIN and CAP_NET_ADMIN (needs root)
 	@KEEP=0 $(UNPRIVILEGED) scenarios/demo.sh
-	@$(UNPRIVILEGED) sh -c "$(SUITE) unprivileged"
+	@$(UNPRIVILEGED) sh -c "$(SUITE) test-unprivileged"
 
 test-vm: ## test the package on a real kernel: Debian 13 in QEMU (needs root, debootstrap and qemu-system-x86)
-	@$(SUITE) vm
+	@$(SUITE) test-vm
 
 # BASE defaults to the merge base with the upstream branch. If nothing differs from it, as in a fresh clone, HEAD~1 is used.
 UPSTREAM    = $(shell git merge-base HEAD '@{upstream}' 2>/dev/null || git rev-parse HEAD)
 CHANGE_BASE = $(or $(BASE),$(if $(shell git diff --name-only $(UPSTREAM) -- | head -n 1),$(UPSTREAM),HEAD~1))
 
-# Each new or changed virtual-time test runs 50 times, or as often as fits into this time.
-REPEAT_LIMIT ?= 10m
-
-preflight: build lint client ## before you push: lint, make client, vet for macOS, make test, and the real-node tests of what changed since BASE
+preflight: build lint client ## before you push: lint, make client, vet for macOS, make test, and all tests of the packages changed since BASE
 	$(VET_MACOS)
 	@$(SUITE) test
-	@$(SUITE) -virtual -edited '$(CHANGE_BASE)' -count 50 -limit $(REPEAT_LIMIT) -slowest 0 test-all
-	@$(SUITE) -after test -since '$(CHANGE_BASE)' test-all
+	@$(SUITE) -changed '$(CHANGE_BASE)' test-all
 
 COUNT ?= 5
 
 stress: build ## test the packages changed since BASE=HEAD, COUNT=5 times under CPU load
 	@$(SUITE) -changed '$(or $(BASE),HEAD)' -count $(COUNT) -busy test-all
-
-page: build ## test the dashboard in Chromium, also with 30 real nodes and a minute of 1,000 log lines a second (part of test-all)
-	@$(SUITE) page
-
-race: ## run the single-process tests under the race detector (part of test-all)
-	@$(SUITE) race
 
 # Every decoder of network or disk data has a fuzz target next to its tests.
 # A failing input is saved in testdata/fuzz and becomes a regression test.
@@ -128,7 +117,7 @@ SOAK     = $(if $(filter-out 0,$(NAT)),-run '^$$' -bench '^BenchmarkNATSoak$$',-
 
 soak: build ## inject FAULTS=300 faults over MINUTES=30 and check the cluster (NODES=7 JOBS=40 ROUNDS=6 SEED= RACE=1 NAT=1 LOGS=dir)
 	$(if $(filter-out 0,$(RACE)),CGO_ENABLED=1 go build -race -o '$(SOAKED)' ./cmd/orch)
-	ORCH_TEST_INTEGRATION=1 ORCH_BIN='$(SOAKED)' go test ./scenarios -count=1 -v $(SOAK) -timeout 6h -args -soak.over $(MINUTES)m \
+	ORCH_TEST_INTEGRATION=1 ORCH_BIN='$(SOAKED)' go test ./scenarios/tests/nodes -count=1 -v $(SOAK) -timeout 6h -args -soak.over $(MINUTES)m \
 		-soak.faults $(FAULTS) -soak.nodes $(NODES) -soak.jobs $(JOBS) -soak.rounds $(ROUNDS) -soak.seed $(SEED) -soak.quiet 1m \
 		$(if $(filter-out 0,$(RACE)),-soak.raced) $(if $(LOGS),-soak.logs $(abspath $(LOGS)))
 

@@ -5,155 +5,113 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 )
 
-// targets are those of the Makefile. Each runs its own groups and those of the targets before it. The further target
-// test-stores runs only its own.
-var targets = []string{"quick", "test", "test-all"}
-
-// A group is a set of tests that may share the cores and the engine.
+// A group is one call of go test, for packages that may share the cores and the engine.
 type group struct {
 	name, target, about string
 
-	owns    func(test) bool // nil is none; a test belongs to the last group that owns it
-	repeats func(test) bool // tests of other groups that it runs again, in another way; nil is none
+	dirs    []string // of its packages, as patterns of the go command; nil means all packages that no other group owns
+	repeats bool     // it runs tests of other groups in another way, and so owns no package
+	tests   []string // if not nil, only these tests run
+	flags   []string // for the tests
 
 	docker dockertest.Flavor // the group gets an engine of this flavor in place of the host's own; "" keeps the host's
 
-	race   bool     // under the race detector
-	cached bool     // go test may answer from its cache, since the tests start no node
-	wide   bool     // more packages run at once than there are cores, since many of them mostly wait
-	flags  []string // for the tests
+	short      bool // with -short, and without the integration tests; go test may answer from its cache
+	race       bool // under the race detector
+	wide       bool // more packages run at once than there are cores, since many of them mostly wait
+	background bool // it runs beside the other groups at the lowest priority, so its tests must not depend on real time
 
 	skips []string // the skips that CI allows in this group only, like expectedSkips
-
-	background bool // it runs beside the other groups at the lowest priority, so its tests must not depend on real time
 }
 
-// groups are in the order in which they run. The first one owns every test, so a new test is
-// never left out.
+// groups are in the order in which they run.
 var groups = []group{
 	{
-		name: "units", target: "quick", about: "cores, codecs and commands", cached: true, wide: true,
-		owns: func(test) bool { return true },
-	},
-	{
-		name: "parts", target: "test", cached: true, wide: true,
-		about: "virtual clusters, and what links libp2p or uses real files, sockets and processes",
-		owns:  func(t test) bool { return t.in(slow...) || t.uses["peertest.Test"] || slowToLink(t) },
+		name: "short", target: "test", about: "go test -short ./...",
+		dirs: []string{"./..."}, repeats: true, short: true, wide: true, skips: shortSkips,
 	},
 	{
 		name: "smoke", target: "test", about: "a short run of real nodes, with one container",
-		owns: smoke,
+		dirs: []string{"scenarios/tests/smoke"},
 	},
 	{
-		name: "cli", target: "test-all", cached: true, wide: true,
-		about: "the packages of the command line that link libp2p",
-		owns:  func(t test) bool { return strings.HasPrefix(t.pkg, "cmd/orch/internal/") && slowToLink(t) },
+		name: "packages", target: "test-all", about: "the whole tests of most packages, with their virtual clusters",
+		wide: true,
 	},
 	{
-		name: "promises", target: "test-all", about: "what earlier releases offered",
-		owns: func(t test) bool { return t.in(".ci/promises") },
+		name: "scripts", target: "test-all", about: "the scripts of the simulator and of the operator's year",
+		dirs: []string{"scenarios/tests/year", "scenarios/tests/sim"}, background: true,
 	},
 	{
-		name: "clusters", target: "test-all", cached: true, background: true,
-		about: "commands and data on virtual clusters, and the simulator's scripts",
-		owns: func(t test) bool {
-			return t.in("scenarios/tests/sim", "scenarios/tests/year") || t.in("cmd/orch/commands") && t.uses["peertest.Test"]
-		},
-	},
-	{
-		name: "long", target: "test-all", cached: true, background: true,
-		about: "the simulator's seeds, planted bugs, and large or long-lived virtual clusters",
-		owns:  runsLong,
+		name: "programs", target: "test-all", about: "copies of real databases, and the proxy with real servers",
+		dirs: []string{"peer/volumes/replicate", "peer/volumes/snapshot", "peer/network/httpproxy"},
 	},
 	{
 		name: "nodes", target: "test-all", about: "real nodes that run processes",
-		owns: func(t test) bool { return t.in("scenarios", "scenarios/experiment/live") && !smoke(t) },
+		dirs: []string{"scenarios/tests/nodes/..."},
 	},
 	{
-		name: "engines", target: "test-all", about: "real nodes with Docker engines, and whole machines", docker: dockertest.DefaultFlavor(),
-		owns: func(t test) bool {
-			return t.in("scenarios", "scenarios/experiment/live") && needsEngine(t) && !smoke(t)
-		},
+		name: "docker", target: "test-all", about: "real nodes with Docker engines, and whole machines",
+		dirs: []string{"scenarios/tests/docker", "scenarios/experiment/live"}, docker: dockertest.DefaultFlavor(),
 	},
 	{
 		name: "systemd", target: "test-all", about: "machines with systemd and sshd: packages, installing and upgrading",
+		dirs:  []string{"scenarios/tests/systemd/..."},
 		flags: []string{"-parallel=3"}, // each test keeps several machines busy
-		owns: func(t test) bool {
-			return t.uses["systemdtest.New"] || t.in("scenarios/tests/systemd/systemdtest") || needsPostgres(t)
-		},
 	},
 	{
-		name: "databases", target: "test-all", about: "copies of real databases, and snapshots of a killed process",
-		owns: func(t test) bool {
-			return t.is("peer/volumes/replicate", "TestPrograms") || t.is("peer/volumes/snapshot", "TestKilled", "TestKilledAtEachStep")
-		},
+		name: "browser", target: "test-all", about: "the dashboard in Chromium, also with 30 real nodes and 1,000 lines a second",
+		dirs: []string{"scenarios/tests/browser"}, flags: []string{"-page.full"},
 	},
 	{
-		name: "servers", target: "test-all", about: "the proxy of domains with uWSGI, gunicorn and nginx",
-		owns: func(t test) bool { return t.in("peer/network/httpproxy") && t.uses["startServer"] },
+		name: "drivers", target: "test-all", about: "the drivers on real engines, under the race detector",
+		dirs: []string{"runtime", "runtime/docker"}, docker: dockertest.DefaultFlavor(), race: true,
 	},
 	{
-		name: "page", target: "test-all",
-		about: "the dashboard in Chromium, also with 30 real nodes, and with 1,000 lines a second for a minute",
-		owns:  func(t test) bool { return t.in("scenarios/tests/browser") },
-		flags: []string{"-page.full"},
+		name: "race", target: "test-all", about: "the short tests of concurrent packages, under the race detector",
+		dirs: concurrent, repeats: true, short: true, race: true, wide: true,
+		skips: append([]string{`: tests in virtual time do not work with the race detector$`}, shortSkips...),
+		flags: []string{"-cpu=1", "-parallel=2"}, // the detector may crash if virtual timers fire on several threads: go.dev/issue/78156
 	},
 	{
-		name: "driver", target: "test-all", about: "the Docker driver on real engines, under the race detector", race: true,
-		docker: dockertest.DefaultFlavor(),
-		owns:   func(t test) bool { return t.in("runtime", "runtime/docker") && needsEngine(t) },
+		name: "classic", target: "test-stores", about: "what differs on Docker's classic image store",
+		dirs: []string{"runtime/docker"}, repeats: true, docker: dockertest.Classic,
+		tests: []string{"TestDigest", "TestTidy", "TestImagesAreCopied", "TestStaleLoginOfTheNode", "TestPublicImageWithWrongLogin"},
 	},
 	{
-		name: "classic", target: "test-stores", about: "the tests of images again, on Docker's classic image store", docker: dockertest.Classic,
-		repeats: onClassicStore,
+		name: "oldest", target: "test-stores", about: "the calls that differ on the oldest supported Docker",
+		dirs: []string{"runtime/docker", "scenarios/tests/docker"}, repeats: true, docker: dockertest.Oldest,
+		tests: []string{"TestNetwork", "TestOptionsFromInside", "TestOutOfMemory", "TestInterrupted", "TestStoppedOnAFullDisk",
+			"TestDockerHostsFail", "TestDockerCarry", "TestDockerImagePush"},
 	},
 	{
-		name: "oldest", target: "test-stores", about: "a short run on the oldest supported Docker", docker: dockertest.Oldest,
-		repeats: onOldestDocker,
+		name: "stores", target: "test-stores", about: "several image stores, a registry, and upgrades of Docker and from other releases",
+		dirs: []string{"scenarios/tests/docker"}, repeats: true, docker: dockertest.DefaultFlavor(), flags: []string{"-stores"},
+		tests: []string{"TestDockerImageStores", "TestDockerImageFromRegistry", "TestDockerNewestImage", "TestDockerDataKeepsItsImage",
+			"TestDockerEngineUpgrade", "TestDockerUpgradeFromOtherReleases"},
 	},
 	{
-		name: "race", target: "test-all", race: true, cached: true, wide: true,
-		about: "the tests of one process again, under the race detector",
-		repeats: func(t test) bool {
-			return slices.Contains([]string{"units", "parts", "cli", "clusters"}, t.group) && raceable(t)
-		},
+		name: "unprivileged", target: "test-unprivileged", about: "the packages that create network namespaces, without the right to",
+		dirs: createNetworks, repeats: true, wide: true,
+		skips: []string{`: needs CAP_SYS_ADMIN, to create a network namespace: `},
 	},
 	{
-		name: "stores", target: "test-stores", about: "clusters of several image stores, a registry, and an upgrade of Docker",
-		docker: dockertest.DefaultFlavor(),
-		owns: func(t test) bool {
-			return t.is("scenarios", "TestDockerImageStores", "TestDockerImageFromRegistry", "TestDockerNewestImage",
-				"TestDockerDataKeepsItsImage", "TestDockerEngineUpgrade")
-		},
-	},
-	{
-		name: "releases", target: "test-stores", about: "the upgrades of volumes again, from other releases",
-		owns: func(t test) bool { return t.is("scenarios", "TestDockerUpgradeFromOtherReleases") },
-	},
-	{
-		// In no target: make test-unprivileged drops the capabilities, and then runs it.
-		name: "unprivileged", about: "the packages that create network namespaces again, without the right to", wide: true,
-		repeats: func(t test) bool { return t.in(createNetworks...) },
-		skips:   []string{`^(` + strings.Join(createNetworks, "|") + `) \S+: needs CAP_SYS_ADMIN, to create a network namespace: `},
-	},
-	{
-		name: "vm", about: "the package on a real kernel, in QEMU", // in no target: only make test-vm runs it
-		owns:  func(t test) bool { return t.uses["systemdtest.BootVM"] },
-		flags: []string{"-vm"},
+		name: "vm", target: "test-vm", about: "the package on a real kernel, in QEMU",
+		dirs: []string{"scenarios/tests/systemd/packages"}, repeats: true, tests: []string{"TestRealKernel"}, flags: []string{"-vm"},
 	},
 }
 
-// slow are the packages that take too long for make quick, in the order in which they start. The
-// longest come first, so that none runs alone at the end. Those that mostly wait come next, so that
-// they do it while the cores have other work.
-var slow = []string{
-	"scenarios/tests/year", "peer", "peer/loop", "peer/requests", "peer/monitor", "peer/network",
-	"runtime/fence", "peer/volumes/replicate", "runtime/process", "gossip/replica", "gossip/presence", "runtime/docker", "gossip/discover",
-	"gossip/transport/routes", "peer/volumes/snapshot", "scenarios/tests/sim",
-	"peer/volumes/migrate", "peer/volumes/internal/dirsync", "gossip/transport/tunnel", "peer/network/mesh", "peer/images", "runtime",
+// shortSkips are the skips of a short run. The group that owns the package runs these tests.
+var shortSkips = []string{`: ` + testkit.ShortSkip + `$`, `: integration test; `}
+
+// concurrent are the directories whose packages share the most between goroutines. TestNoDataRaces covers whole nodes.
+var concurrent = []string{
+	"api/attach", "api/rest", "bidding/auctions", "gossip/discover", "gossip/presence", "gossip/replica", "gossip/transport/...",
+	"peer/images", "peer/network/...", "peer/state/...", "peer/volumes/...", "runtime/fence", "runtime/gateway", "runtime/process",
 }
 
 // createNetworks are the packages whose tests call testkit.EnterNetwork or testkit.NeedNetwork.
@@ -162,88 +120,32 @@ var createNetworks = []string{
 	"runtime/internal/bridgefilter", "runtime/internal/snat",
 }
 
-// smoke reports whether t is among the few tests of real nodes that make test runs.
-func smoke(t test) bool {
-	return t.is("scenarios", "TestAgentsRestart", "TestHostsDie", "TestExecProcess", "TestExecDocker")
-}
-
-// runsLong reports whether t is among the tests that would take the most of make test's time.
-func runsLong(t test) bool {
-	return t.is("scenarios/tests/sim", "TestBugsAreCaught", "TestShrink", "TestPromises") ||
-		t.is("scenarios/tests/year", "TestReceiverIsToldOfHalfAnHourOfShortOutages") ||
-		t.is("peer", "TestClusterThirty", "TestClusterJoinWhilePlacing", "TestClusterBadLinks") ||
-		t.is("peer/loop", "TestClusterQuietHour", "TestClusterSchedule")
-}
-
-// slowToLink reports whether make quick leaves t out because of the linker, which takes most of its time. Package commands stays, since
-// its tests run every command.
-func slowToLink(t test) bool { return t.linksLibp2p && !t.in("cmd/orch/commands") }
-
-// onClassicStore reports whether t also runs with the classic image store. These tests cover what differs between the stores.
-func onClassicStore(t test) bool {
-	return t.is("runtime/docker", "TestDigest", "TestTidy", "TestImagesAreCopied", "TestStaleLoginOfTheNode",
-		"TestPublicImageWithWrongLogin")
-}
-
-// onOldestDocker reports whether t also runs on Docker 20.10. These tests cover the calls that differ between the API versions.
-func onOldestDocker(t test) bool {
-	return t.is("runtime/docker", "TestNetwork", "TestOptionsFromInside", "TestOutOfMemory", "TestInterrupted", "TestStoppedOnAFullDisk") ||
-		t.is("scenarios", "TestDockerHostsFail", "TestDockerCarry", "TestDockerImagePush")
-}
-
-func needsEngine(t test) bool { return t.uses["dockertest.Client"] || t.uses["dockertest.NewSecond"] }
-
-// needsPostgres reports whether t is a test of real nodes that takes the image of Postgres from the host's own engine.
-func needsPostgres(t test) bool { return t.in("scenarios") && t.uses["volumetest.Postgres"] }
-
-// unraced are packages whose tests take long under the race detector, and share nothing between goroutines.
-var unraced = []string{"gossip", "peer/core", "scenarios/tests/sim"}
-
-// raceable reports whether the race detector should see t. It may crash when timers of a synctest
-// bubble fire on several threads (go.dev/issue/78156); TestNoDataRaces in scenarios has it see
-// whole nodes instead.
-func raceable(t test) bool {
-	switch {
-	case !t.concurrent:
-		return false
-	case t.is("gossip/replica", "TestAMillionTinyRecords", "TestSlowOwnerHoldsPushesBack", "TestNonsenseInASync"):
-		return false // they would run into the time limit of a stream
-	case t.is("peer/volumes/snapshot", "TestManyNames", "TestKilled", "TestErrorKeepsHistory",
-		"TestViewStandsStill", "TestVerifyAtEachStep"):
-		return false // they take long, and use the store from one goroutine
-	case t.is("cmd/orch/commands", "TestFlagsOfAllCommandsInAnyPlace", "TestCommandsOfTheManual", "TestBadCommandLines"),
-		t.is("api/rest", "TestContractErrors"), t.is("cmd/orch/compose", "TestVariablesHaveALimit"):
-		return false // they take long, and do one thing at a time
+// has reports whether the group runs the package in that directory.
+func (g group) has(pkg string) bool {
+	if g.dirs == nil {
+		return !slices.ContainsFunc(groups, func(other group) bool { return other.dirs != nil && !other.repeats && other.has(pkg) })
 	}
-	return !isVirtual(t) && !t.in(unraced...) && !strings.HasPrefix(t.pkg, "peer/core/") && !strings.HasPrefix(t.pkg, ".ci/")
+
+	return slices.ContainsFunc(g.dirs, func(pattern string) bool {
+		parent, isTree := strings.CutSuffix(pattern, "...")
+		return pattern == pkg || pattern == "./..." || isTree && strings.HasPrefix(pkg+"/", parent)
+	})
 }
 
-// owner returns the name of the group to which t belongs.
-func owner(t test) (name string) {
+// choose returns the groups with one of the names, or of a target with one of the names.
+func choose(names []string) (chosen []group, err error) {
+	var known []string
 	for _, g := range groups {
-		if g.owns != nil && g.owns(t) {
-			name = g.name
-		}
-	}
-	return name
-}
-
-// choose returns the groups of a target without those of the target after, or the group of that name.
-func choose(name, after string) (chosen []group, err error) {
-	if after != "" && !slices.Contains(targets, after) {
-		return nil, fmt.Errorf("there is no target %q, only %s", after, strings.Join(targets, ", "))
-	}
-	var names []string
-	for _, g := range groups {
-		at := slices.Index(targets, g.target)
-		isNamed := g.name == name || g.target == name && name == "test-stores"
-		if isNamed || slices.Index(targets, after) < at && at <= slices.Index(targets, name) {
+		known = append(known, g.name, g.target)
+		if slices.Contains(names, g.name) || slices.Contains(names, g.target) {
 			chosen = append(chosen, g)
 		}
-		names = append(names, g.name)
 	}
-	if len(chosen) == 0 {
-		return nil, fmt.Errorf("%q has no tests to run: the targets are %s, and the groups %s", name, strings.Join(targets, ", "), strings.Join(names, ", "))
+
+	isUnknown := func(name string) bool { return !slices.Contains(known, name) }
+	if len(names) == 0 || slices.ContainsFunc(names, isUnknown) {
+		slices.Sort(known)
+		return nil, fmt.Errorf("got %q, want some of these groups and targets: %s", names, strings.Join(slices.Compact(known), ", "))
 	}
 	return chosen, nil
 }

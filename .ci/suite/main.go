@@ -1,7 +1,6 @@
-// Command suite runs the tests for make quick, make test, make test-all, make preflight and make stress. It
-// runs them in groups, and ends with a count of what passed, failed and was
-// skipped. If the variable CI is true, a test that is skipped for an unexpected reason counts as
-// failed. Run it at the root of the module, with the name of a target or of a group.
+// Command suite runs go test for the make targets, in groups of directories, and ends with a count of what passed, failed and was
+// skipped. If the variable CI is true, a test that is skipped for an unexpected reason counts as failed. Run it at the root of the
+// module, with the names of targets or groups.
 package main
 
 import (
@@ -12,26 +11,20 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/dockertest"
 )
 
 var (
-	after   = flag.String("after", "", "leave out the groups of this `target`, which has just been run")
-	changed = flag.String("changed", "", "only run packages that differ from this `commit`, and repeat none in another way")
-	since   = flag.String("since", "", "only run the tests that a change since this `commit` is most likely to break")
-	edited  = flag.String("edited", "", "only run the tests whose functions differ from this `commit`")
-	virtual = flag.Bool("virtual", false, "only run the tests in virtual time")
-	limit   = flag.Duration("limit", 0, "run tests less often than -count if that would take longer than this")
+	changed = flag.String("changed", "", "only run the packages that differ from this `commit`, and repeat none in another way")
 	count   = flag.Int("count", 1, "run each test so many times")
 	busy    = flag.Bool("busy", false, "keep all cores busy meanwhile")
-	list    = flag.Bool("list", false, "print the group of each test, and run none")
 	only    = flag.String("run", "", "only run the tests whose names match this `regexp`")
 	slowest = flag.Int("slowest", 8, "print this many of the slowest tests after each group")
 )
@@ -39,7 +32,7 @@ var (
 func main() {
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	ok, err := run(ctx, flag.Arg(0))
+	ok, err := run(ctx, flag.Args())
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "suite:", err)
@@ -49,39 +42,32 @@ func main() {
 	}
 }
 
-// run runs the groups of a target, or one group, and reports whether all is well. A failure does
-// not keep later groups from running.
-func run(ctx context.Context, name string) (ok bool, err error) {
+// run runs the named targets and groups, and reports whether all is well. A failure does not keep later groups from running.
+func run(ctx context.Context, names []string) (ok bool, err error) {
 	if *count < 1 {
 		return false, fmt.Errorf("the count is %d: it has to be 1 or more", *count)
 	}
-	chosen, err := choose(name, *after)
+	chosen, err := choose(names)
 	if err != nil {
 		return false, err
 	}
-	tests, err := findTests()
+	packages, err := findPackages()
 	if err != nil {
 		return false, err
 	}
-	if err := applyFilters(tests); err != nil {
-		return false, err
+
+	if *changed != "" {
+		chosen = slices.DeleteFunc(chosen, func(g group) bool { return g.repeats })
+		packages, err = changedPackages(packages, *changed)
+		if err != nil {
+			return false, err
+		}
 	}
 
 	if *busy {
 		for range runtime.NumCPU() {
 			go spin(ctx)
 		}
-	}
-
-	r := newReport(os.Stdout, os.Getenv("CI") == "true")
-	if *limit > 0 && !*list {
-		repeatWithin(ctx, r, chosen, tests, *count, *limit)
-		return r.summarize(), ctx.Err()
-	}
-
-	if *list {
-		runGroups(ctx, r, chosen, tests)
-		return true, nil
 	}
 
 	var foreground, background []group
@@ -94,38 +80,30 @@ func run(ctx context.Context, name string) (ok bool, err error) {
 		}
 	}
 
+	r := newReport(os.Stdout, os.Getenv("CI") == "true")
 	inMemory := filesOfOrch(memory)
-	wait := inBackground(r, func(own *report) { runGroups(ctx, own, background, tests) })
-	runGroups(ctx, r, foreground, tests)
+	wait := inBackground(r, func(own *report) { runGroups(ctx, own, background, packages) })
+	runGroups(ctx, r, foreground, packages)
 	wait()
 	if len(r.failures) == 0 {
-		r.expectNothingLeft(name, memory, inMemory)
+		r.expectNothingLeft(strings.Join(names, " "), memory, inMemory)
 	}
 
-	fmt.Println("times:", cmp.Or(strings.Join(r.times, ", "), "no test was chosen"))
+	fmt.Println("times:", cmp.Or(strings.Join(r.times, ", "), "no package with tests has changed"))
 	return r.summarize(), nil
 }
 
-// runGroups runs the groups one after another, or lists their tests.
-func runGroups(ctx context.Context, r *report, chosen []group, tests []test) {
-	repeat := *changed == "" && *since == ""
+// runGroups runs the groups one after another, each with its share of the packages.
+func runGroups(ctx context.Context, r *report, chosen []group, packages []string) {
 	for _, g := range chosen {
-		wanted := func(t test) bool {
-			return !t.excluded && (t.group == g.name || repeat && g.repeats != nil && g.repeats(t))
-		}
-		if *list {
-			for _, t := range filter(tests, wanted) {
-				fmt.Println(g.name, t.pkg, t.name)
-			}
-			continue
-		}
-		if !slices.ContainsFunc(tests, wanted) {
+		own := slices.DeleteFunc(slices.Clone(packages), func(pkg string) bool { return !g.has(pkg) })
+		if len(own) == 0 {
 			continue
 		}
 
 		began := time.Now()
 		fmt.Fprintf(r.out, "== %s: %s\n", g.name, g.about)
-		runGroup(ctx, r, g, tests, wanted, *count)
+		runGroup(ctx, r, g, own)
 		took := time.Since(began).Round(time.Second)
 		fmt.Fprintf(r.out, "== %s took %s\n\n", g.name, took)
 		r.times = append(r.times, fmt.Sprint(g.name, " ", took))
@@ -137,53 +115,8 @@ func runGroups(ctx context.Context, r *report, chosen []group, tests []test) {
 	}
 }
 
-// applyFilters excludes the tests that the flags leave out.
-func applyFilters(tests []test) error {
-	pattern, err := regexp.Compile(*only)
-	if err != nil {
-		return err
-	}
-	keepOnly(tests, func(t test) bool { return pattern.MatchString(t.name) })
-	if !slices.ContainsFunc(tests, func(t test) bool { return !t.excluded }) {
-		return fmt.Errorf("no test matches %q", *only)
-	}
-
-	if *changed != "" {
-		files, err := changedFiles(*changed)
-		if err != nil {
-			return err
-		}
-		if !slices.ContainsFunc(tests, func(t test) bool { return inChangedPackage(t, files) }) {
-			return fmt.Errorf("no package with tests differs from %s: name an earlier commit, as in make stress BASE=HEAD~3", *changed)
-		}
-		keepOnly(tests, func(t test) bool { return inChangedPackage(t, files) })
-	}
-
-	if *virtual {
-		keepOnly(tests, isVirtual)
-	}
-
-	if *edited != "" {
-		files, err := changedFiles(*edited)
-		if err != nil {
-			return err
-		}
-		keepOnly(tests, func(t test) bool { return slices.Contains(files, t.file) && isEdited(t, *edited) })
-	}
-
-	if *since != "" {
-		files, err := changedFiles(*since)
-		if err != nil {
-			return err
-		}
-		fmt.Printf("%d files have changed since %s\n", len(files), *since)
-		keepOnly(tests, func(t test) bool { return affected(t, files) })
-	}
-	return nil
-}
-
-// runGroup runs the wanted tests count times, checks that they have cleaned up, and prints the slowest.
-func runGroup(ctx context.Context, r *report, g group, tests []test, wanted func(test) bool, count int) {
+// runGroup runs the tests of the packages, checks that they have cleaned up, and prints the slowest.
+func runGroup(ctx context.Context, r *report, g group, packages []string) {
 	box, ok := sandboxFor(ctx, r, g)
 	if !ok {
 		return
@@ -197,15 +130,13 @@ func runGroup(ctx context.Context, r *report, g group, tests []test, wanted func
 	r.groupSkips = g.skips
 	failed := len(r.failures)
 	inMemory := filesOfOrch(box.path(memory))
-	for _, c := range plan(tests, wanted) {
-		if ctx.Err() == nil {
-			goTest(ctx, r, g, box, c, count)
-		}
-	}
+	goTest(ctx, r, g, box, packages)
 
 	// After a panic, it is no news that tests have not run or have not cleaned up.
 	if ctx.Err() == nil && len(r.failures) == failed {
-		r.expect(filter(tests, wanted))
+		if *only == "" {
+			r.expect(packages, g.tests)
+		}
 		if box.daemon != nil { // groups share the host's directory, which is checked at the end
 			r.expectNothingLeft(g.name, box.path(memory), inMemory)
 		}
@@ -243,31 +174,21 @@ func sandboxFor(ctx context.Context, r *report, g group) (sandbox, bool) {
 
 // goTest runs go test once, and adds the results to r. When ctx ends, go test and all its
 // tests are interrupted, so that they can clean up.
-func goTest(ctx context.Context, r *report, g group, box sandbox, c call, count int) {
-	minutes := 30 * count
-	if g.background {
-		minutes *= 2
-	}
-
-	args := []string{"test", "-json", "-vet=off", fmt.Sprintf("-timeout=%dm", minutes)} // vet is a part of make check
-	args = append(args, box.flags()...)
-	if !g.cached || count != 1 {
-		args = append(args, fmt.Sprint("-count=", count))
-	}
-	if g.wide {
-		args = append(args, fmt.Sprint("-p=", runtime.GOMAXPROCS(0)+2))
-	}
-	if len(c.skip) > 0 {
-		args = append(args, "-skip=^("+strings.Join(c.skip, "|")+")$")
-	}
+func goTest(ctx context.Context, r *report, g group, box sandbox, packages []string) {
 	env := box.environment()
+	if g.short {
+		env = append(env, testkit.IntegrationVariable+"=")
+	}
 	if g.race {
-		args, env = append(args, "-race"), append(env, "CGO_ENABLED=1")
+		env = append(env, "CGO_ENABLED=1")
 		env = append(env, "GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE")) // else each process waits a second before it ends
 	}
-	for _, pkg := range inOrder(c.packages) {
+
+	args := slices.Concat([]string{"test"}, goFlags(g), box.flags())
+	for _, pkg := range packages {
 		args = append(args, "./"+pkg)
 	}
+
 	cmd := goCommand(ctx, g.background, slices.Concat(args, g.flags))
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
 	cmd.Env, cmd.Stderr = env, os.Stderr
@@ -282,6 +203,36 @@ func goTest(ctx context.Context, r *report, g group, box sandbox, c call, count 
 	if err != nil && ctx.Err() == nil && len(r.failures) == before {
 		r.fail("go test of the group "+g.name, []string{err.Error()})
 	}
+}
+
+// goFlags returns the flags of go test for a group.
+func goFlags(g group) []string {
+	minutes := 30 * *count
+	if g.background {
+		minutes *= 2
+	}
+	flags := []string{"-json", "-vet=off", fmt.Sprintf("-timeout=%dm", minutes)} // vet is a part of make check
+
+	if g.short {
+		flags = append(flags, "-short")
+	}
+	if !g.short || *count != 1 {
+		flags = append(flags, fmt.Sprint("-count=", *count))
+	}
+	if g.race {
+		flags = append(flags, "-race")
+	}
+	if g.wide {
+		flags = append(flags, fmt.Sprint("-p=", runtime.GOMAXPROCS(0)+2))
+	}
+
+	switch {
+	case *only != "":
+		flags = append(flags, "-run="+*only)
+	case g.tests != nil:
+		flags = append(flags, "-run=^("+strings.Join(g.tests, "|")+")$")
+	}
+	return flags
 }
 
 // spin keeps a core busy until ctx ends.

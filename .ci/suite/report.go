@@ -153,19 +153,24 @@ func (r *report) endPackage(of id, e event) {
 	delete(r.broken, of.pkg)
 }
 
-// expect counts a failure for each package in which one of the tests has no result. Examples need none.
-func (r *report) expect(tests []test) {
-	missing := map[string][]string{}
-	for _, t := range tests {
-		if !r.ended[id{t.pkg, t.name}] && !strings.HasPrefix(t.name, "Example") {
-			missing[t.pkg] = append(missing[t.pkg], t.name)
-		}
+// expect counts a failure for each of the named tests that has no result. Without names, it does so for each package in which no test has.
+func (r *report) expect(packages, names []string) {
+	hasResult := map[string]bool{}
+	for test := range r.ended {
+		hasResult[test.pkg] = true
+		hasResult[test.test] = true
 	}
-	for _, pkg := range slices.Sorted(maps.Keys(missing)) {
-		r.fail(pkg, []string{
-			"did not run: " + strings.Join(missing[pkg], ", "),
-			"TestMain must call m.Run, and GOFLAGS must have no -run or -skip. To leave a test out, call t.Skip with a reason.",
-		})
+
+	if names == nil {
+		names = packages
+	}
+	for _, name := range names {
+		if !hasResult[name] {
+			r.fail(name, []string{
+				"did not run",
+				"TestMain must call m.Run, and GOFLAGS must have no -run or -skip. To leave a test out, call t.Skip with a reason.",
+			})
+		}
 	}
 }
 

@@ -14,8 +14,8 @@ var expectedSkips = []string{
 	`: only run by other tests$`,
 	`: this is a part of other tests$`,
 
-	`: draws random steps; make test-random runs it$`,
-	`^scenarios TestSoak: .* make soak$`,
+	`; make test-(random|stores|vm) runs it$`,
+	`^scenarios/tests/nodes TestSoak: .* make soak$`,
 	`^peer TestHeapOfRemovedJobs: needs -removed.jobs$`, // a measurement of make bench
 
 	// CI makes an image only of Postgres.

@@ -2,84 +2,58 @@ package main
 
 import (
 	"encoding/json"
-	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
-func TestTestsOf(t *testing.T) {
-	f, err := parser.ParseFile(token.NewFileSet(), "", `package p
-		var rigs = map[string]func(){"docker": open}
-		func open() { dockertest.Client(t); open() }
-		func (c *cluster) run() { synctest.Test(t, nil) }
-		func TestMain(m *testing.M) {}
-		func Testify() {}
-		func TestByVariable(t *testing.T) { _ = rigs }
-		func TestByMethod(t *testing.T) { newCluster().run() }
-		func TestNodes(t *testing.T) { peertest.Test(t, o, nil) }
-		func FuzzPlain(f *testing.F) { run := 1; _ = run }`, 0)
+// CI runs the targets test and test-all, which together must run the whole tests of each package once.
+func TestEachPackageHasOneOwner(t *testing.T) {
+	t.Chdir("../..")
+	packages, err := findPackages()
 	if err != nil {
 		t.Fatal(err)
 	}
-	var got []string
-	for _, found := range testsOf("runtime", traits{concurrent: true}, map[string]*ast.File{"runtime/p_test.go": f}) {
-		got = append(got, fmt.Sprint(found.name, " ", found.group, " ", raceable(found)))
+	inCI, err := choose([]string{"test", "test-all"})
+	if err != nil {
+		t.Fatal(err)
 	}
-	want := []string{"FuzzPlain parts true", "TestByMethod parts false", "TestByVariable driver true", "TestNodes parts false"}
-	if !slices.Equal(got, want) {
-		t.Errorf("tests = %q, want %q", got, want)
-	}
-}
 
-// TestPlan has two packages with a test of the same name, of which only one is wanted.
-func TestPlan(t *testing.T) {
-	tests := []test{{pkg: "a", name: "X"}, {pkg: "a", name: "Y"}, {pkg: "b", name: "Y"}, {pkg: "c", name: "Z"}, {pkg: "d", name: "X"}}
-	calls := plan(tests, func(t test) bool { return !t.is("a", "Y") && !t.in("d") })
-	if got, want := fmt.Sprint(calls), "[{[a c] [X Z] [Y]} {[b] [Y] []}]"; got != want {
-		t.Errorf("calls = %s, want %s", got, want)
-	}
-}
-
-func TestInOrder(t *testing.T) {
-	got := inOrder([]string{"api", slow[1], "bidding", slow[0]})
-	if want := []string{slow[0], slow[1], "api", "bidding"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func TestTargetsLeaveNoGroupOut(t *testing.T) {
-	names := func(target, after string) (all []string) {
-		chosen, err := choose(target, after)
-		if err != nil {
-			t.Fatal(err)
+	for _, pkg := range packages {
+		var owners []string
+		for _, g := range inCI {
+			if !g.repeats && g.has(pkg) && g.tests == nil && !g.short {
+				owners = append(owners, g.name)
+			}
 		}
-		for _, g := range chosen {
-			all = append(all, g.name)
+		if len(owners) != 1 {
+			t.Errorf("%s: got the groups %q, want one", pkg, owners)
 		}
-		return all
 	}
-	got, want := append(names("test", ""), names("test-all", "test")...), names("test-all", "")
-	if !slices.Equal(got, want) || len(want)+len(names("test-stores", "")) != len(groups)-2 {
-		t.Errorf("make test and the rest run %q, and make test-all runs %q, want all but test-stores, unprivileged and vm in both",
-			got, want)
+
+	for _, g := range groups {
+		for _, dir := range g.dirs {
+			if !slices.ContainsFunc(packages, group{dirs: []string{dir}}.has) {
+				t.Errorf("the group %s: got no tests in %s, want some", g.name, dir)
+			}
+		}
 	}
-	if _, err := choose("tset", ""); err == nil {
-		t.Error("a target that does not exist is no error")
+}
+
+func TestUnknownNameIsRefused(t *testing.T) {
+	for _, names := range [][]string{nil, {"tset"}, {"test", "tset"}} {
+		if _, err := choose(names); err == nil {
+			t.Errorf("%q: got no error, want one", names)
+		}
 	}
 }
 
 func TestSkipsWithoutCapabilities(t *testing.T) {
-	chosen, err := choose("unprivileged", "")
+	chosen, err := choose([]string{"unprivileged"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,68 +70,6 @@ func TestSkipsWithoutCapabilities(t *testing.T) {
 	} {
 		if got := expectedSkip("gossip/discover TestPortIsTaken", c.reason, c.ofGroup); got != c.want {
 			t.Errorf("%q with the patterns %q: got %t, want %t", c.reason, c.ofGroup, got, c.want)
-		}
-	}
-}
-
-func TestIsConcurrent(t *testing.T) {
-	for source, want := range map[string]bool{
-		`import "strings"; func f() { strings.Fields("") }`: false,
-		`func f() { go f() }`:                               true,
-		`import "sync"`:                                     true,
-		`import "golang.org/x/sync/errgroup"`:               true,
-		`func f() { time.AfterFunc(0, f) }`:                 true,
-	} {
-		f, err := parser.ParseFile(token.NewFileSet(), "", "package p; "+source, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := isConcurrent(f); got != want {
-			t.Errorf("%s: got %t, want %t", source, got, want)
-		}
-	}
-}
-
-func TestAffected(t *testing.T) {
-	carry := test{pkg: "scenarios", name: "TestDockerCarry", file: "scenarios/docker_replicas_test.go"}
-	page := test{pkg: "scenarios/tests/browser", name: "TestShell", file: "scenarios/tests/browser/shell_test.go"}
-	for _, c := range []struct {
-		test    test
-		changed string
-		want    bool
-	}{
-		{carry, "scenarios/docker_replicas_test.go", true},
-		{carry, "peer/volumes/migrate/send.go", true},
-		{carry, "peer/volumes/migrate/send_test.go", false},
-		{carry, "scenarios/nat_linux_test.go", false},
-		{carry, "bidding/auction.go", false},
-		{page, "scenarios/tests/browser/testdata/page.golden", true},
-	} {
-		if got := affected(c.test, []string{c.changed}); got != c.want {
-			t.Errorf("%s after a change of %s: got %t, want %t", c.test.name, c.changed, got, c.want)
-		}
-	}
-}
-
-// TestAreasAreCurrent fails when a directory or a test that an area names is renamed.
-func TestAreasAreCurrent(t *testing.T) {
-	t.Chdir("../..")
-	tests, err := findTests()
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	for _, a := range areas {
-		for _, prefix := range a.prefixes {
-			if _, err := os.Stat(prefix); err != nil {
-				t.Errorf("an area names a path that does not exist: %v", err)
-			}
-		}
-		for _, name := range a.tests {
-			exists := slices.ContainsFunc(tests, func(found test) bool { return found.name == name })
-			if !exists && runtime.GOOS == "linux" { // other systems lack some tests
-				t.Errorf("an area names %s, which does not exist", name)
-			}
 		}
 	}
 }
@@ -261,12 +173,13 @@ func TestPropertyTestsHaveASeed(t *testing.T) {
 }
 
 func TestTestWithoutAResultFails(t *testing.T) {
-	var out strings.Builder
-	r := newReport(&out, false)
-	r.add(event{Action: "pass", Package: module + "a", Test: "TestRan"})
-	r.expect([]test{{pkg: "a", name: "TestRan"}, {pkg: "a", name: "Example"}, {pkg: "b", name: "TestLeftOut"}})
-	if ok := r.summarize(); ok || !strings.Contains(out.String(), "did not run: TestLeftOut\n") || len(r.failures) != 1 {
-		t.Errorf("the report is good: %t, and says\n%s\nwant one failure, that TestLeftOut did not run", ok, &out)
+	for want, names := range map[string][]string{"b": nil, "TestLeftOut": {"TestRan", "TestLeftOut"}} {
+		r := newReport(io.Discard, false)
+		r.add(event{Action: "pass", Package: module + "a", Test: "TestRan"})
+		r.expect([]string{"a", "b"}, names)
+		if len(r.failures) != 1 || r.failures[0].name != want {
+			t.Errorf("with the names %q: got %q, want one failure of %s", names, r.failures, want)
+		}
 	}
 }
 
@@ -287,24 +200,6 @@ func TestFilesLeftInMemoryFail(t *testing.T) {
 	want := []string{filepath.Join(dir, "orch-test-1")}
 	if len(r.failures) != 1 || !slices.Equal(r.failures[0].lines[1:], want) {
 		t.Errorf("got %q, want one failure that names %q", r.failures, want)
-	}
-}
-
-func TestNextRound(t *testing.T) {
-	for _, c := range []struct {
-		done int
-		took time.Duration
-		want int
-	}{
-		{1, time.Second, 49},
-		{1, 10 * time.Second, 5},
-		{6, 55 * time.Second, 0},
-		{1, 3 * time.Minute, 0},
-		{50, time.Second, 0},
-	} {
-		if got := nextRound(50, c.done, c.took, time.Minute); got != c.want {
-			t.Errorf("after %d runs in %s: got %d more within a minute, want %d", c.done, c.took, got, c.want)
-		}
 	}
 }
 

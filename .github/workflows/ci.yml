@@ -23,7 +23,7 @@ jobs:
           check-latest: true
       - run: make check
       # With CI=true, a skipped test would fail. This job lacks root and the tools that some tests need, so the job "run" covers those.
-      - run: env -u CI make quick
+      - run: env -u CI make test
         if: ${{ !cancelled() }} # also if the linter has failed
 
   run:

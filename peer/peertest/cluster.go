@@ -81,6 +81,7 @@ type Cluster struct {
 // checks what must be true after every test, and removes the disks. Under the race detector it skips the test.
 func Test(t *testing.T, o Options, f func(t *testing.T, c *Cluster)) {
 	t.Helper()
+	skipIfLong(t)
 	t.Parallel()
 	if raceEnabled {
 		t.Skip("tests in virtual time do not work with the race detector")

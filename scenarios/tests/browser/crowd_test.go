@@ -10,13 +10,13 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
-// full is for a machine that does nothing else, see make page.
+// full is for a machine that does nothing else, see make test-all.
 var full = flag.Bool("page.full", false, "show 30 nodes with 400 tasks, and follow a log for a minute")
 
 // TestCrowd shows a large cluster, and kills five of its nodes.
 func TestCrowd(t *testing.T) {
 	if !*full {
-		t.Skip("starts 30 nodes: make page")
+		t.Skip("starts 30 nodes: make test-all")
 	}
 	t.Parallel()
 	const nodes, lost, jobs, replicas = 30, 5, 20, 20

@@ -99,6 +99,7 @@ func runsVersion(m *rig.Machine, ctx context.Context, job, version string) {
 
 // TestDockerImageStores has a cluster with all three image stores that orch supports, and no registry.
 func TestDockerImageStores(t *testing.T) {
+	needStoresFlag(t)
 	rig.ParallelLong(t)
 	ctx := rig.Deadline(t, 4*rig.Patience)
 	net := rig.NewNetwork(t)
@@ -156,6 +157,7 @@ func TestDockerImageStores(t *testing.T) {
 
 // TestDockerImageFromRegistry has two nodes with the containerd store, and a real registry on the first one.
 func TestDockerImageFromRegistry(t *testing.T) {
+	needStoresFlag(t)
 	rig.Parallel(t)
 	if _, err := exec.LookPath("docker-registry"); err != nil {
 		t.Skip("needs the package docker-registry")
@@ -197,6 +199,7 @@ func TestDockerImageFromRegistry(t *testing.T) {
 
 // TestDockerEngineUpgrade upgrades the engine of a node in an isolated cluster from Docker 20.10, as an upgrade of Debian does.
 func TestDockerEngineUpgrade(t *testing.T) {
+	needStoresFlag(t)
 	rig.Parallel(t)
 	ctx := rig.Deadline(t, 3*rig.Patience)
 	m := rig.NewNetwork(t).MachineWith(dockertest.Oldest, "m1", "203.0.113.7/24")

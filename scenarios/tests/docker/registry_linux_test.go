@@ -100,6 +100,7 @@ func serveHub(ctx context.Context, t *testing.T, m *rig.Machine) *hubFront {
 }
 
 func TestDockerNewestImage(t *testing.T) {
+	needStoresFlag(t)
 	rig.Parallel(t)
 	if _, err := exec.LookPath("docker-registry"); err != nil {
 		t.Skip("needs the package docker-registry")
@@ -179,6 +180,7 @@ func TestDockerNewestImage(t *testing.T) {
 }
 
 func TestDockerDataKeepsItsImage(t *testing.T) {
+	needStoresFlag(t)
 	t.Parallel()
 	if _, err := exec.LookPath("docker-registry"); err != nil {
 		t.Skip("needs the package docker-registry")

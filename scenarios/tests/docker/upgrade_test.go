@@ -128,6 +128,7 @@ func TestDockerUpgradeWithCopies(t *testing.T) {
 // TestDockerUpgradeFromOtherReleases repeats TestDockerUpgradeWithCopies and TestAnonymousVolumesAfterUpgrade for the releases that they
 // leave out.
 func TestDockerUpgradeFromOtherReleases(t *testing.T) {
+	needStoresFlag(t)
 	t.Parallel() // its subtests take turns
 	for _, release := range releasetest.Between(releasetest.V03) {
 		t.Run("copies of "+release.Version, func(t *testing.T) { upgradeWithCopies(t, release) })

@@ -34,7 +34,7 @@ func TestNoRecipePrunes(t *testing.T) {
 
 // TestEachRecipeIsRun fails for a block of commands that no test takes from its page.
 func TestEachRecipeIsRun(t *testing.T) {
-	files, err := filepath.Glob("*_test.go")
+	files, err := filepath.Glob("../*/*_test.go")
 	must(t, err)
 	var source strings.Builder
 	for _, file := range files {
@@ -43,7 +43,7 @@ func TestEachRecipeIsRun(t *testing.T) {
 	for _, page := range recipePages {
 		for heading, blocks := range rig.RecipesOf(t, page) {
 			for i, block := range blocks {
-				call := fmt.Sprintf("recipe(t, %q, %q, %d)", page, heading, i+1)
+				call := fmt.Sprintf("rig.Recipe(t, %q, %q, %d)", page, heading, i+1)
 				if !strings.Contains(source.String(), call) {
 					t.Errorf("no test calls %s:\n%s", call, block)
 				}

@@ -22,7 +22,7 @@ var bootVM = flag.Bool("vm", false, "run the test that boots a virtual machine")
 // kernel: cgroup v2 with all controllers, Docker's systemd driver, negative OOM scores, and a power cut.
 func TestRealKernel(t *testing.T) {
 	if !*bootVM {
-		t.Skip("it boots a virtual machine: make test-vm")
+		t.Skip("boots a virtual machine; make test-vm runs it")
 	}
 	version, commit := source(t)
 	deb := filepath.Join(makeDist(t), fileName(version, "deb"))
