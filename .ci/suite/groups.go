@@ -75,7 +75,6 @@ var groups = []group{
 		name: "race", target: "test-all", about: "the short tests of concurrent packages, under the race detector",
 		dirs: concurrent, repeats: true, short: true, race: true, wide: true,
 		skips: append([]string{`: tests in virtual time do not work with the race detector$`}, shortSkips...),
-		flags: []string{"-cpu=1", "-parallel=2"}, // the detector may crash if virtual timers fire on several threads: go.dev/issue/78156
 	},
 	{
 		name: "classic", target: "test-stores", about: "what differs on Docker's classic image store",

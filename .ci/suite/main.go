@@ -220,7 +220,8 @@ func goFlags(g group) []string {
 		flags = append(flags, fmt.Sprint("-count=", *count))
 	}
 	if g.race {
-		flags = append(flags, "-race")
+		// The detector may crash if the timers of a test in virtual time fire on several threads: go.dev/issue/78156.
+		flags = append(flags, "-race", "-cpu=1", "-parallel=2")
 	}
 	if g.wide {
 		flags = append(flags, fmt.Sprint("-p=", runtime.GOMAXPROCS(0)+2))

@@ -18,10 +18,10 @@
 // Seed 0 has fixed steps: restart and start after edits, --force-recreate, --renew-anon-volumes and rm -v. After a restart or one of these
 // flags, the same tasks must have new containers.
 //
-// TestSameAsDockerCompose in package scenarios provides the machines. It needs root, .ci/get-docker and a static busybox:
+// TestSameAsDockerCompose in scenarios/tests/docker provides the machines. It needs root, .ci/get-docker and a static busybox:
 //
-//	ORCH_TEST_INTEGRATION=1 go test ./scenarios -run SameAsDockerCompose -diff.seeds 60 -timeout 2h
-//	ORCH_TEST_INTEGRATION=1 go test ./scenarios -run SameAsDockerCompose -diff.seed 17
+//	ORCH_TEST_INTEGRATION=1 go test ./scenarios/tests/docker -run SameAsDockerCompose -diff.seeds 60 -timeout 2h
+//	ORCH_TEST_INTEGRATION=1 go test ./scenarios/tests/docker -run SameAsDockerCompose -diff.seed 17
 //
 // A seed fixes the project and the steps, but not the node that wins an auction, so a replay can take another path.
 package compose

@@ -65,7 +65,7 @@ func (g *game) test(t *testing.T, seed uint64) {
 
 	err := g.play(ctx, steps)
 	if first := g.report.firstProblem; first != "" {
-		t.Errorf("%s\nTo replay: ORCH_TEST_INTEGRATION=1 go test ./scenarios -run SameAsDockerCompose -diff.seed %d\n\n%s",
+		t.Errorf("%s\nTo replay: ORCH_TEST_INTEGRATION=1 go test ./scenarios/tests/docker -run SameAsDockerCompose -diff.seed %d\n\n%s",
 			first, seed, g.report.text.String())
 	}
 	if err != nil {
