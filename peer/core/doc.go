@@ -37,10 +37,12 @@
 //	flow            the coroutine
 //	world           an immutable snapshot of what a node knows: the table, the nodes, the state of each slot, who coordinates a job
 //	capacity        the queue of waiting tasks, preemption, and the sizes of tasks
+//	sharing         classifies the data to which two programs write
 //	volumes/policy  the rules for data: the gate before a start, copies, moves, recovery
 //	plan            the scheduler
 //	rebalance       which running tasks would be better on another node
 //	autoscale       how many tasks an autoscaled job needs
+//	platforms       which nodes can run an image
 //	reconcile       the reconciler of this node's containers
 //	volumes         migration, replication, leases and failover
 //	loss            what would happen to the tasks if one node died
@@ -52,6 +54,7 @@
 //	alerts          what needs attention
 //	notifications   which alerts are sent to receivers, and by which node
 //	change          the records for users' writes
+//	warnings        the risks to data and access in a write, some of which refuse it
 //
 // The helpers for their tests are below internal.
 //

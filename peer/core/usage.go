@@ -15,6 +15,16 @@ import (
 
 // This file processes measurements of this node's memory. Bids use the latest sample, and the table stores approximate
 // values.
+//
+// Reservations decide whether a node may take a task. Memory in use only ranks the offers. In a bid:
+//
+//   - A running task counts as the greater of its reservation and its working set.
+//   - A task that is rescheduled, moved or updated counts as its predecessor did, for [shrinkAfter] or until it uses more.
+//   - An additional task of a job counts as the mean of the job's other tasks.
+//   - A task of a new job or run counts as its reservation, until it is measured. If that is at most [nominalMemory] and no limit
+//     confirms it, the task counts as an eighth of its node's free memory in bids for other tasks, for up to [smallAfter]. This spreads
+//     a new project over the nodes. It applies only if some node uses more than is reserved.
+//   - Free memory is the node's --memory minus the sizes of its tasks, but at most MemAvailable plus the reclaimable ZFS cache.
 
 const (
 	// sampleTTL is how long a sample stays valid.
