@@ -210,7 +210,7 @@ func (j Job) validateVolumes(bad *fieldErrors) {
 		case "volume":
 			v.validateNamed(bad, at)
 		case "copy":
-			v.validateReplica(bad, at)
+			v.validateCopy(bad, at)
 		case "image":
 			v.validateImage(bad, at)
 		default:

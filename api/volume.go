@@ -270,8 +270,8 @@ func (v Volume) validateImage(bad *fieldErrors, at string) {
 	v.validatePlain(bad, at)
 }
 
-// validateReplica checks a mount of a volume copy and reports errors under the given JSON pointer.
-func (v Volume) validateReplica(bad *fieldErrors, at string) {
+// validateCopy checks a mount of a volume copy and reports errors under the given JSON pointer.
+func (v Volume) validateCopy(bad *fieldErrors, at string) {
 	v.validateName(bad, at)
 	v.validatePlain(bad, at)
 	if !v.ReadOnly {

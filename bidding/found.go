@@ -9,9 +9,9 @@ import (
 
 // FoundVolume describes a named volume that exists on an engine, but has no record in the table.
 type FoundVolume struct {
-	Volume  string `json:"volume"`
-	Engine  string `json:"engine"`
-	Replica bool   `json:"copy,omitempty"` // the engine has only a copy; starting a task on it would discard its snapshots
+	Volume string `json:"volume"`
+	Engine string `json:"engine"`
+	Copy   bool   `json:"copy,omitempty"` // the engine has only a copy; starting a task on it would discard its snapshots
 	// Changed is when the data last changed, or zero if that is not known.
 	Changed time.Time `json:"changed,omitzero"`
 }
@@ -27,7 +27,7 @@ func (f FoundVolume) Age() string {
 // NewestFirst orders the leftovers of one volume from newest to oldest. Copies always come last: their timestamp is the snapshot time,
 // which is later than the last write to the original data.
 func NewestFirst(a, b FoundVolume) int {
-	if order := FalseFirst(a.Replica, b.Replica); order != 0 {
+	if order := FalseFirst(a.Copy, b.Copy); order != 0 {
 		return order
 	}
 	return b.Changed.Compare(a.Changed)

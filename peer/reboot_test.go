@@ -121,7 +121,7 @@ func TestShutdownSpareWaitsForEmptyNode(t *testing.T) {
 func TestShutdownSparesDoNotStack(t *testing.T) {
 	for name, nodes := range map[string]int{"from one host": 1, "from two hosts": 2} {
 		t.Run(name, func(t *testing.T) {
-			withSlowSite(t, nodes, 2, 0, func(_ *testing.T, c *peertest.Cluster) {
+			withSlowSite(t, nodes, 2, func(_ *testing.T, c *peertest.Cluster) {
 				survivor := c.Add(c.Nodes[0].Capacity)
 				survivor.Start()
 				c.Pass(15 * time.Second)

@@ -166,10 +166,10 @@ type breakable struct {
 func withBreakable(t *testing.T, job api.Job, test func(*testing.T, breakable)) {
 	behaviour := fake.Behaviour{Listens: []uint16{80}, StopTakes: 3 * time.Second}
 	if job.Image == "with-volume" {
-		behaviour.Kept = []string{"/data"}
+		behaviour.AnonymousPaths = []string{"/data"}
 	}
 
-	options := peertest.Options{Nodes: 3, Driver: "docker", Volumes: job.Copies > 0 || behaviour.Kept != nil, OwnOracle: true}
+	options := peertest.Options{Nodes: 3, Driver: "docker", Volumes: job.Copies > 0 || behaviour.AnonymousPaths != nil, OwnOracle: true}
 	peertest.Test(t, options, func(t *testing.T, c *peertest.Cluster) {
 		b := breakable{Cluster: c, hosts: map[*peertest.Node]*hardware{}}
 		for _, n := range c.Nodes {

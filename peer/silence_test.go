@@ -16,7 +16,7 @@ func withVictim(t *testing.T, job api.Job, test func(t *testing.T, c *peertest.C
 	peertest.Test(t, peertest.Options{Nodes: 4, Driver: "docker", OwnOracle: true}, func(t *testing.T, c *peertest.Cluster) {
 		c.Play(func(s runtime.Spec) fake.Behaviour {
 			if s.Image == "with-volume" {
-				return fake.Behaviour{Kept: []string{"/data"}}
+				return fake.Behaviour{AnonymousPaths: []string{"/data"}}
 			}
 			return fake.Behaviour{Listens: []uint16{80}}
 		})

@@ -90,7 +90,7 @@ type Spec struct {
 	// Network is, for a sidecar, the ID of its network owner: the container whose network namespace it joins because Options.NetworkMode
 	// names a job. An exited container that has joined another owner is replaced, and not restarted.
 	Network string
-	// View makes read-only views of the volume replicas that the task mounts, and returns their directories by volume name. A driver
+	// View makes read-only views of the volume copies that the task mounts, and returns their directories by volume name. A driver
 	// calls it right before the start, when no container of the attempt runs. It is nil if the task mounts no replica.
 	View func(context.Context) (map[string]string, error)
 	// Lease returns the end of the container's first lease, or the zero time if it needs none. A [Leaser] calls it right before the
@@ -163,9 +163,9 @@ type Container struct {
 
 	Network string // identifies its network namespace while it runs: containers with the same value share one; "" if not known
 
-	Declared  []string         // all VOLUME paths of the image, sorted
-	Kept      []string         // the VOLUME paths of the image at which the task's next container inherits a volume, sorted
-	Anonymous []AnonymousMount // all anonymous volumes that outlive the container, sorted by path
+	Declared       []string         // all VOLUME paths of the image, sorted
+	AnonymousPaths []string         // the VOLUME paths of the image at which the task's next container inherits a volume, sorted
+	Anonymous      []AnonymousMount // all anonymous volumes that outlive the container, sorted by path
 
 	Health       Health // set only while the container is Running
 	HealthReport string // the output of its last check if that failed; if Health is empty, why it cannot be checked

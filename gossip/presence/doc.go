@@ -61,7 +61,7 @@
 //
 // # Clones
 //
-// Two machines with one key have one ID. A boot therefore gossips its [members.Standing], which the user of this
+// Two machines with one key have one ID. A boot therefore gossips its [members.CloneStatus], which the user of this
 // package sets. A boot that is or may be a clone is excluded: it has no connections, and the others do not list it
 // as a member, so it cannot be taken for the node.
 //

@@ -50,8 +50,8 @@ func parseMember(s serf.Member) (m members.Member, ok bool) {
 	m.Addr, m.GossipPort = addr.Unmap(), int(s.Port)
 	started, err1 := strconv.ParseInt(s.Tags[tagStarted], 36, 64)
 	peerPort, err2 := strconv.ParseUint(s.Tags[tagPeerPort], 10, 16)
-	m.Standing = members.Standing(s.Tags[tagStanding])
-	if m.Standing.Excluded() {
+	m.CloneStatus = members.CloneStatus(s.Tags[tagCloneStatus])
+	if m.CloneStatus.Excluded() {
 		peerPort, err2 = 0, nil
 	}
 	m.Versions, ok = parseWire(s.Tags[tagWire])

@@ -43,7 +43,7 @@ func (m *Membership) Newest() map[string]members.Member { return m.roster().newe
 func (m *Membership) counted(all map[string]members.Member) []members.Member {
 	out := make([]members.Member, 0, len(all))
 	for _, mem := range all {
-		if !mem.Standing.Excluded() || m.isThisBoot(mem) {
+		if !mem.CloneStatus.Excluded() || m.isThisBoot(mem) {
 			out = append(out, mem)
 		}
 	}

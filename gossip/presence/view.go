@@ -100,7 +100,7 @@ func (m *Membership) Knows(id, boot string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	mem, ok := m.members[serfName(id, boot)]
-	return ok && !mem.Standing.Excluded()
+	return ok && !mem.CloneStatus.Excluded()
 }
 
 // newestBoot returns the current boot of a node: a living one if there is any, and among several the last to

@@ -21,7 +21,7 @@ func (r *rebuild) addVolumes() {
 		old := cmp.Or(record.PrimaryOf(all), all[0])
 		data := Data{Name: name, Node: cmp.Or(r.nodes[old.Node], old.NodeName)}
 		for _, v := range all {
-			if v.Replica {
+			if v.Copy {
 				data.Copies = append(data.Copies, cmp.Or(r.nodes[v.Node], v.NodeName))
 			}
 		}

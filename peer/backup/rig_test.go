@@ -75,7 +75,7 @@ func example(t testing.TB) *Backup {
 	})
 	job("db", func(j *record.Job) { j.Spec.Volumes = mount("volume", "pgdata") })
 	volume("pgdata", first, record.Volume{Quorum: &record.Quorum{Voters: []api.NodeID{first, second}}})
-	volume("pgdata", second, record.Volume{Replica: true, Priority: record.PriorityGivenUp})
+	volume("pgdata", second, record.Volume{Copy: true, Priority: record.PriorityGivenUp})
 	job("files", func(j *record.Job) {
 		j.Spec.Volumes, j.Spec.Constraints = mount("bind", "/srv/files"), []string{"node.id==" + string(second)}
 	})

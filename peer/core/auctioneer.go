@@ -20,7 +20,7 @@ type Auctioneer struct {
 	phase   *Phase
 	flows   *flowSet
 	peers   *Peers
-	volumes *volumes.Manager
+	volumes *volumes.Planner
 	view    viewFunc
 
 	memory    map[record.SlotKey]*world.SlotMemory // what auctions have shown about each slot; shared with Worlds until it is written

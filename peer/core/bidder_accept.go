@@ -16,7 +16,7 @@ import (
 // its capacity immediately. It returns the new task records, and one refusal per task (nil if accepted).
 //
 // The caller must first merge [AwardRecords] into the table, and must store the new records before it sends
-// [Bidder.Answer]. lostVolumes are the volumes from [volumes.Manager.ExpectedVolumes] that Docker no longer has.
+// [Bidder.Answer]. lostVolumes are the volumes from [volumes.Planner.ExpectedVolumes] that Docker no longer has.
 func (bd *Bidder) Accept(
 	auctioneer api.NodeID, award bidding.Award, jobRecord gossip.Record, lostVolumes []string, now time.Time,
 ) ([]gossip.Record, []*api.Refusal) {

@@ -8,13 +8,13 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 )
 
-// The volume becomes a replica between the award and the start, as it may before any restart in place.
+// The volume becomes a copy between the award and the start, as it may before any restart in place.
 func TestStartPassesTheGate(t *testing.T) {
 	v := nodetest.NewVolumeNode(t)
 	v.Award(1)
 	v.MakeVolumes(1)
 	own := *v.Volumes.OwnRecord("data")
-	own.BecomeReplica()
+	own.BecomeCopy()
 	own.Stamp.Minor++
 	r, err := own.Record(v.Now)
 	if err != nil {

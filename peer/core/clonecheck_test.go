@@ -44,15 +44,15 @@ func bootAtHome(t *testing.T, name string, foreign bool, now time.Time) *boot {
 	return b
 }
 
-// asTwin returns b as other agents with its key see it: not at all once it is a clone.
-func (b *boot) asTwin() []members.Twin {
+// asOtherBoot returns b as other agents with its key see it: not at all once it is a clone.
+func (b *boot) asOtherBoot() []members.OtherBoot {
 	m := b.Member
-	m.Standing, _ = b.Core.CloneCheck.Standing()
-	if m.Standing == members.Clone {
+	m.CloneStatus, _ = b.Core.CloneCheck.Status()
+	if m.CloneStatus == members.Clone {
 		return nil
 	}
 	m.Tags = b.Core.Publisher.Tags()
-	return []members.Twin{{Member: m, Answers: true}}
+	return []members.OtherBoot{{Member: m, Answers: true}}
 }
 
 // Two homes may give a machine and its clone the same address. Exactly one of the two has to stand back.
@@ -82,9 +82,9 @@ func TestCloneWithTheAddressOfTheOriginal(t *testing.T) {
 		}
 		for range 60 {
 			now = now.Add(time.Second)
-			seen1, seen2 := first.asTwin(), second.asTwin()
-			first.CloneCheck.JudgeTwins(seen2, nil, now)
-			second.CloneCheck.JudgeTwins(seen1, nil, now)
+			seen1, seen2 := first.asOtherBoot(), second.asOtherBoot()
+			first.CloneCheck.JudgeOtherBoots(seen2, nil, now)
+			second.CloneCheck.JudgeOtherBoots(seen1, nil, now)
 			nodetest.Tick(first.Core, now)
 			nodetest.Tick(second.Core, now)
 			if !tt.secondActs && first.Phase.CheckReady() == nil && second.Phase.CheckReady() == nil {
@@ -92,7 +92,7 @@ func TestCloneWithTheAddressOfTheOriginal(t *testing.T) {
 			}
 		}
 		got := [2]bool{first.Phase.CheckReady() == nil, second.Phase.CheckReady() == nil}
-		if want := [2]bool{tt.wantSecondGoes, !tt.wantSecondGoes}; got != want || len(first.asTwin())+len(second.asTwin()) != 1 {
+		if want := [2]bool{tt.wantSecondGoes, !tt.wantSecondGoes}; got != want || len(first.asOtherBoot())+len(second.asOtherBoot()) != 1 {
 			t.Errorf("%s: the first and the second act: %v, want %v and one clone", tt.what, got, want)
 		}
 	}

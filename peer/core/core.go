@@ -135,7 +135,7 @@ type Core struct {
 	runTimer    *runTimer
 	housekeeper *housekeeper
 
-	Volumes *volumes.Manager
+	Volumes *volumes.Planner
 }
 
 // basis is the data that all parts read: which node this is, and the decoded table. It has no behavior.

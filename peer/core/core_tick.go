@@ -57,7 +57,7 @@ func (c *Core) Tick(now time.Time) (*world.World, []action.Action) {
 	return c.snapshot(w), actions
 }
 
-// decide runs the scheduler, the reconciler and the volume manager. It directly executes the actions that only update
+// decide runs the scheduler, the reconciler and the volume planner. It directly executes the actions that only update
 // this node's slot records, and returns the rest.
 func (c *Core) decide(w *world.World, now time.Time) []action.Action {
 	local := c.Tasks.localState(w)

@@ -12,7 +12,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// volumeHost implements [volumes.Host]. It hands each request of the volume manager to the part that owns the state.
+// volumeHost implements [volumes.Host]. It hands each request of the volume planner to the part that owns the state.
 type volumeHost struct{ c *Core }
 
 func (h volumeHost) World(now time.Time) *world.World { return h.c.view(now) }

@@ -29,7 +29,7 @@ type Departure struct {
 	flows      *flowSet
 	ledger     *Ledger
 	membership *Membership
-	volumes    *volumes.Manager
+	volumes    *volumes.Planner
 
 	forced        bool      // the node does not wait for its tasks to move
 	leavingSince  time.Time // the time of the first tick since the node began to leave

@@ -12,7 +12,7 @@
 //   - [plan.Plan] goes over the slots of the jobs that this node coordinates. A slot, the place of one task in a job, is put up for auction
 //     if it differs from its desired state.
 //   - [reconcile.Reconcile] compares this node's own slots with its containers, and decides what to start, stop and report.
-//   - [volumes.Manager.Reconcile] decides which volumes to migrate, replicate, promote or delete, and which leases to renew.
+//   - [volumes.Planner.Reconcile] decides which volumes to migrate, replicate, promote or delete, and which leases to renew.
 //
 // Each returns [action.Action] values based only on the current state, not on past events. Node failures, updates, and duplicate
 // instances after a partition therefore need no separate code. In each case a slot differs from its desired state, and the same auction

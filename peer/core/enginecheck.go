@@ -279,7 +279,7 @@ func (e *EngineCheck) SplitEngine(comparison *Comparison, newID string, now time
 		incarnation, existsHere := comparison.LocalVolumes[name]
 		if !e.belongsToThisEngine(comparison, volume) {
 			// The volume here may have data of its own, so it stays listed although no task uses it.
-			if existsHere && !volume.Replica {
+			if existsHere && !volume.Copy {
 				newRecord.Incarnation = incarnation
 				added = append(added, inactiveVolumeRecord(newRecord, now))
 			}
@@ -322,7 +322,7 @@ func (e *EngineCheck) recordUnderNewID(volume *record.Volume, newID string, now 
 // new ID.
 func (e *EngineCheck) retiredRecord(comparison *Comparison, volume *record.Volume, now time.Time) *record.Volume {
 	otherNode := comparison.otherNodeWith(volume.Key.Name)
-	if otherNode == "" || volume.Replica {
+	if otherNode == "" || volume.Copy {
 		// Mark the volume as already deleted, so that the other engine deletes nothing.
 		return e.writer.MarkDataDeleted(volume)
 	}
@@ -401,7 +401,7 @@ func (e *EngineCheck) usesThisEngine(comparison *Comparison, id api.NodeID) bool
 // lastUserOf returns which of the compared nodes, including this one, last ran a task with the volume. It falls back to
 // the node in the volume's record.
 func (e *EngineCheck) lastUserOf(comparison *Comparison, volume *record.Volume) api.NodeID {
-	if volume.Replica {
+	if volume.Copy {
 		return volume.Node
 	}
 

@@ -26,7 +26,7 @@ type housekeeper struct {
 	*basis
 	table   *Table
 	clock   *Clock
-	volumes *volumes.Manager
+	volumes *volumes.Planner
 
 	changes     index.Cursor
 	secretUsers index.Map[*record.Job] // the jobs that had secrets at the last tick

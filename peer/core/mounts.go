@@ -22,7 +22,7 @@ import (
 type Mounts struct {
 	*basis
 	machine *Machine
-	volumes *volumes.Manager
+	volumes *volumes.Planner
 
 	byPin     map[string]Mounted      // by the key of a pin, or [NodeEntry]
 	unsaved   bool                    // byPin has changed since it was saved
@@ -220,7 +220,7 @@ func (m *Mounts) prepareDisks(f *flow.Flow, job *record.Job) error {
 // hasVolume reports whether the named volume is recorded on this node. A copy does not count.
 func (m *Mounts) hasVolume(name string) bool {
 	volume := m.volumes.OwnRecord(name)
-	return volume != nil && !volume.Removed && !volume.Replica
+	return volume != nil && !volume.Removed && !volume.Copy
 }
 
 // hasUnrecordedDisks reports whether the slot has data whose disks or use have not been recorded since the agent started.

@@ -83,7 +83,7 @@ func TestReaderWaitsForACopy(t *testing.T) {
 		t.Errorf("it waits, since %q, want that the nodes with copies are away", got)
 	}
 	k := c.Table.Job("backup").Slot(0)
-	if err := policy.Replicas(c.World(c.Now)).CheckReplicas(k); err == nil {
+	if err := policy.Copies(c.World(c.Now)).CheckCopies(k); err == nil {
 		t.Error("the home of the volume would start the task")
 	}
 }

@@ -29,7 +29,7 @@ type Tasks struct {
 	failures *failureMemory
 	ledger   *Ledger
 	mounts   *Mounts
-	volumes  *volumes.Manager
+	volumes  *volumes.Planner
 	view     viewFunc
 
 	changes      index.Cursor // the jobs to reconcile

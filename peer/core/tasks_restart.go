@@ -54,7 +54,7 @@ func (f *taskFlow) yieldToUpdate(now time.Time) {
 	if job == nil || f.restarted.IsUpToDate(job) || job.Spec.Update.Paused {
 		return
 	}
-	if job.Spec.StopFirst() || f.job.Spec.StopFirst() || len(f.stop.container.Kept) > 0 {
+	if job.Spec.StopFirst() || f.job.Spec.StopFirst() || len(f.stop.container.AnonymousPaths) > 0 {
 		return
 	}
 

@@ -17,18 +17,18 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// Timing of the checks for twins: other agents with this node's key, as after a machine or its data directory was cloned.
+// Timing of the checks for other agents with this node's key, as after a machine or its data directory was cloned.
 const (
-	twinsEvery      = time.Second
+	cloneCheckEvery = time.Second
 	checkingEvery   = 250 * time.Millisecond // while this agent is inactive because it may be the clone
 	originalTimeout = 2 * time.Second        // for a response from an address where the original agent may be
 )
 
-// watchTwins periodically checks for twins, which are other agents that use this node's key. If the core decides that this agent is the
-// clone, watchTwins marks the data directory and stops the cloned containers. It runs until ctx is done.
-func (l *Loop) watchTwins(ctx context.Context) error {
+// watchForClones periodically checks for other agents that use this node's key. If the core decides that this agent is the
+// clone, watchForClones marks the data directory and stops the cloned containers. It runs until ctx is done.
+func (l *Loop) watchForClones(ctx context.Context) error {
 	_, marked := l.cfg.Dir.CloneOf()
-	tick := timing.NewTicker(twinsEvery)
+	tick := timing.NewTicker(cloneCheckEvery)
 	defer tick.Stop()
 
 	for {
@@ -39,52 +39,52 @@ func (l *Loop) watchTwins(ctx context.Context) error {
 			l.state.Update(func(c *core.Core) { c.CloneCheck.Begin(nil, time.Now()) })
 		}
 
-		verdict := l.judgeTwins(ctx)
-		if verdict.standing == members.Clone && !marked {
+		verdict := l.judgeOtherBoots(ctx)
+		if verdict.cloneStatus == members.Clone && !marked {
 			marked = l.markAsClone(verdict)
 		}
 		l.stopCloned(ctx)
 
-		if !awaitTwinCheck(ctx, tick, verdict.standing) {
+		if !awaitCloneCheck(ctx, tick, verdict.cloneStatus) {
 			return nil
 		}
 	}
 }
 
-// awaitTwinCheck waits until the next check for twins is due. It returns false if ctx is done.
-func awaitTwinCheck(ctx context.Context, tick *timing.Ticker, standing members.Standing) bool {
+// awaitCloneCheck waits until the next check for clones is due. It returns false if ctx is done.
+func awaitCloneCheck(ctx context.Context, tick *timing.Ticker, status members.CloneStatus) bool {
 	// Poll faster while the result is open, because the agent is inactive until then.
-	if standing == members.Checking {
+	if status == members.Checking {
 		return timing.Sleep(ctx, checkingEvery)
 	}
 	return await(ctx, tick)
 }
 
-// cloneVerdict is the result of one check for twins.
+// cloneVerdict is the result of one check for clones.
 type cloneVerdict struct {
-	standing  members.Standing
-	original  string // the address of the original agent
-	wasActive bool   // this agent was acting as the node before the check
+	cloneStatus members.CloneStatus
+	original    string // the address of the original agent
+	wasActive   bool   // this agent was acting as the node before the check
 }
 
-// judgeTwins checks once for other agents that use this node's key, and lets the core decide whether this agent is a clone.
-func (l *Loop) judgeTwins(ctx context.Context) cloneVerdict {
+// judgeOtherBoots checks once for other agents that use this node's key, and lets the core decide whether this agent is a clone.
+func (l *Loop) judgeOtherBoots(ctx context.Context) cloneVerdict {
 	addresses := l.contactOriginal(ctx)
-	twins := l.state.Membership.Twins()
+	others := l.state.Membership.OtherBoots()
 	clones := l.state.Membership.Clones()
 
 	var verdict cloneVerdict
 	l.state.Update(func(c *core.Core) {
-		previous, _ := c.CloneCheck.Standing()
+		previous, _ := c.CloneCheck.Status()
 		verdict.wasActive = c.Phase.CheckReady() == nil
 
 		c.CloneCheck.SetClones(clones)
-		c.CloneCheck.JudgeTwins(twins, addresses, time.Now())
-		verdict.standing, verdict.original = c.CloneCheck.Standing()
+		c.CloneCheck.JudgeOtherBoots(others, addresses, time.Now())
+		verdict.cloneStatus, verdict.original = c.CloneCheck.Status()
 
-		l.state.Membership.SetStanding(verdict.standing)
-		if verdict.standing != previous {
-			l.reportNewStanding(c, verdict.standing)
+		l.state.Membership.SetCloneStatus(verdict.cloneStatus)
+		if verdict.cloneStatus != previous {
+			l.reportCloneStatus(c, verdict.cloneStatus)
 		}
 	})
 	return verdict
@@ -107,10 +107,10 @@ func (l *Loop) contactOriginal(ctx context.Context) []string {
 	return addresses
 }
 
-// reportNewStanding wakes the loop, and raises an alarm if this agent has turned out to be a clone. The core must be locked.
-func (l *Loop) reportNewStanding(c *core.Core, standing members.Standing) {
+// reportCloneStatus wakes the loop, and raises an alarm if this agent has turned out to be a clone. The core must be locked.
+func (l *Loop) reportCloneStatus(c *core.Core, status members.CloneStatus) {
 	l.state.Wake()
-	if standing == members.Clone {
+	if status == members.Clone {
 		why := c.World(time.Now()).NotReady.String()
 		l.log.Error(why)
 		l.state.AddCloneAlarm(why)

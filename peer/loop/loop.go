@@ -115,7 +115,7 @@ func (l *Loop) Run(ctx context.Context) error {
 	group.Go(func() error { return l.watchLeftovers(ctx) })
 	group.Go(func() error { return l.watchClocks(ctx) })
 	group.Go(func() error { return l.watchdog(ctx) })
-	group.Go(func() error { return l.watchTwins(ctx) })
+	group.Go(func() error { return l.watchForClones(ctx) })
 	group.Go(func() error { return l.runSubmitted(ctx) })
 	return group.Wait()
 }

@@ -76,7 +76,7 @@ func (m *Monitor) serveMetrics(
 	if err != nil {
 		return last, err
 	}
-	copies, err := rpc.ListReplicas.Call(ctx, m.state.RPC, m.state.ID, rpc.VolumesRequest{})
+	copies, err := rpc.ListCopies.Call(ctx, m.state.RPC, m.state.ID, rpc.VolumesRequest{})
 	if err != nil {
 		return last, err
 	}

@@ -99,12 +99,12 @@ func (n *Node) DamageTable(how func([]byte) []byte) []byte {
 // CopyOf adds a machine whose data directory is a copy of that of n. Its engine has no containers.
 func (c *Cluster) CopyOf(n *Node) *Node {
 	c.T.Helper()
-	twin := c.Add(n.Capacity)
+	clone := c.Add(n.Capacity)
 	synctest.Wait() // until nothing writes to the directory
-	testkit.Must(c.T, os.RemoveAll(twin.DataDir))
-	testkit.Must(c.T, os.CopyFS(twin.DataDir, os.DirFS(n.DataDir)))
-	twin.ID = n.ID
-	twin.installEngine()
-	twin.Configure = func(cfg *peer.Config) { cfg.Name, cfg.Seeds = n.Name, nil }
-	return twin
+	testkit.Must(c.T, os.RemoveAll(clone.DataDir))
+	testkit.Must(c.T, os.CopyFS(clone.DataDir, os.DirFS(n.DataDir)))
+	clone.ID = n.ID
+	clone.installEngine()
+	clone.Configure = func(cfg *peer.Config) { cfg.Name, cfg.Seeds = n.Name, nil }
+	return clone
 }

@@ -32,7 +32,7 @@ type VolumeEngine struct {
 
 	TimesOut atomic.Bool  // calls about volumes wait, and then fail
 	Frozen   atomic.Int32 // calls of Freeze that have not been resumed
-	Lags     atomic.Int64 // for how many ns Freeze waits before it begins, which slows each update of a replica
+	Lags     atomic.Int64 // for how many ns Freeze waits before it begins, which slows each update of a copy
 
 	mu      *sync.Mutex // guards the fields below; see ShareEngine
 	volumes map[string]runtime.Volume

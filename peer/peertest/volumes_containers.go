@@ -118,7 +118,7 @@ func withoutSources(spec runtime.Spec) runtime.Spec {
 	return spec
 }
 
-// A Mount is a volume, a view of a replica or a directory that a container has.
+// A Mount is a volume, a view of a copy or a directory that a container has.
 type Mount struct {
 	api.Volume
 	Dir string // where its files really are; a directory of the node may be missing
@@ -126,7 +126,7 @@ type Mount struct {
 	OfTask bool // it is a task volume, which the engine has added to the mounts of the specification
 }
 
-// resolve returns the mounts of a container that is about to start, and has the views of replicas made.
+// resolve returns the mounts of a container that is about to start, and has the views of copies made.
 func (e *VolumeEngine) resolve(ctx context.Context, spec runtime.Spec) (mounts []Mount, err error) {
 	var views map[string]string
 	if spec.View != nil {

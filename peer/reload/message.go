@@ -26,7 +26,7 @@ const maxMessage = 64 << 10
 
 // A Node is what an agent tells its successor of the node that it has released.
 type Node struct {
-	Boots []string `json:"boots,omitempty"` // those that have ended, and so are no twins
+	Boots []string `json:"boots,omitempty"` // those that have ended, and so are no clones
 	Peers int      `json:"peers,omitempty"` // with how many other nodes it was connected
 
 	// Denials are the connections that isolation cuts or would cut, counted since DenialsSince. Some may stay open in the old agent.

@@ -135,9 +135,9 @@ func (rq *Requests) rejoin(ctx context.Context, j api.Joining) (api.Joined, erro
 // secret. They have that from a clone of its data directory, or it from theirs.
 func (rq *Requests) checkKey(peers []string) {
 	rq.state.Update(func(c *core.Core) {
-		if is, _ := c.CloneCheck.Standing(); is != members.Clone && len(peers) > 0 && c.Table.Alone() {
+		if is, _ := c.CloneCheck.Status(); is != members.Clone && len(peers) > 0 && c.Table.Alone() {
 			c.CloneCheck.Begin(peers, time.Now())
-			rq.state.Membership.SetStanding(members.Checking)
+			rq.state.Membership.SetCloneStatus(members.Checking)
 		}
 	})
 }

@@ -17,7 +17,7 @@ import (
 const (
 	maxElements   = 1 << 17          // JSON elements in a frame, which may list every slot of a job
 	Timeout       = 2 * time.Second  // for the first response, and between two responses
-	followTimeout = 15 * time.Second // replaces Timeout while logs flow or are followed, or a replica is verified: a busy machine is not dead
+	followTimeout = 15 * time.Second // replaces Timeout while logs flow or are followed, or a copy is verified: a busy machine is not dead
 )
 
 // WriteTime is how long a node waits for a slow disk before it responds. Commands wait 30 s for the response.

@@ -103,46 +103,46 @@ type CopyOriginResponse struct {
 	SnapshotTime time.Time `json:"time,omitzero"`
 }
 
-// ReplicaStateResponse is the response to [ReplicaState]: an [effect.ReplicaState] as it is sent.
-type ReplicaStateResponse struct {
+// CopyStateResponse is the response to [CopyState]: an [effect.CopyState] as it is sent.
+type CopyStateResponse struct {
 	Room         bool  `json:"on,omitempty"`
-	SnapshotTime int64 `json:"time,omitempty"` // in Unix milliseconds, or 0 if the replicas have none
+	SnapshotTime int64 `json:"time,omitempty"` // in Unix milliseconds, or 0 if the copies have none
 	Damaged      bool  `json:"damaged,omitempty"`
 	Promoting    bool  `json:"taking,omitempty"`
 }
 
-// EncodeReplicaState returns the response that carries s.
-func EncodeReplicaState(s effect.ReplicaState) ReplicaStateResponse {
-	r := ReplicaStateResponse{Room: s.HasCapacity, Damaged: s.Damaged, Promoting: s.Promoting}
+// EncodeCopyState returns the response that carries s.
+func EncodeCopyState(s effect.CopyState) CopyStateResponse {
+	r := CopyStateResponse{Room: s.HasCapacity, Damaged: s.Damaged, Promoting: s.Promoting}
 	if !s.SnapshotTime.IsZero() {
 		r.SnapshotTime = s.SnapshotTime.UnixMilli()
 	}
 	return r
 }
 
-// Decode is the reverse of [EncodeReplicaState].
-func (r ReplicaStateResponse) Decode() effect.ReplicaState {
-	s := effect.ReplicaState{HasCapacity: r.Room, Damaged: r.Damaged, Promoting: r.Promoting}
+// Decode is the reverse of [EncodeCopyState].
+func (r CopyStateResponse) Decode() effect.CopyState {
+	s := effect.CopyState{HasCapacity: r.Room, Damaged: r.Damaged, Promoting: r.Promoting}
 	if r.SnapshotTime != 0 {
 		s.SnapshotTime = time.UnixMilli(r.SnapshotTime)
 	}
 	return s
 }
 
-// ReplicateNowResponse says how a primary stands with the update of a replica that [ReplicateNow] asks for.
+// ReplicateNowResponse says how a primary stands with the update of a copy that [ReplicateNow] asks for.
 type ReplicateNowResponse struct {
 	Busy  bool   `json:"on,omitempty"`    // an update is under way or due
-	Fault string `json:"fault,omitempty"` // why the caller's replica is not up to date
+	Fault string `json:"fault,omitempty"` // why the caller's copy is not up to date
 }
 
-// PromoteRequest names the replicas that [Promote] makes primaries.
+// PromoteRequest names the copies that [Promote] makes primaries.
 type PromoteRequest struct {
 	Planned bool     `json:"on,omitempty"` // the primary hands the volumes over in a migration
 	Volumes []string `json:"names,omitempty"`
-	Damaged bool     `json:"damaged,omitempty"` // promote the replicas even if they are damaged
+	Damaged bool     `json:"damaged,omitempty"` // promote the copies even if they are damaged
 }
 
-// VerifyRequest names the replica that [Verify] reads against its checksums.
+// VerifyRequest names the copy that [Verify] reads against its checksums.
 type VerifyRequest struct {
 	Repair  bool     `json:"on,omitempty"`    // have the primary send damaged files again
 	Volumes []string `json:"names,omitempty"` // exactly one
@@ -180,7 +180,7 @@ type CreateVolumeRequest struct {
 
 // RestoreVolumeRequest names the snapshot from which [RestoreVolume] makes a new volume.
 type RestoreVolumeRequest struct {
-	From   []string    `json:"names,omitempty"`  // exactly one volume, of which the node has a replica
+	From   []string    `json:"names,omitempty"`  // exactly one volume, of which the node has a copy
 	Volume *api.Volume `json:"volume,omitempty"` // the volume to make
 	At     time.Time   `json:"at,omitzero"`      // the snapshot time
 }

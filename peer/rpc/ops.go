@@ -25,25 +25,25 @@ var (
 	CompareEngine = Op[EngineRequest, VolumesResponse]{name: "engine", protocol: dataProtocol}
 )
 
-// Operations on replicas of volumes.
+// Operations on copies of volumes.
 var (
 	// RequestLeases asks a voter to grant the caller leases on volumes.
 	RequestLeases = Op[LeasesRequest, LeasesResponse]{name: "promise", protocol: dataProtocol}
 	// CopyOrigin asks a node which snapshot the primary of a volume must descend from, for its copy to follow.
 	CopyOrigin = Op[DeletionRequest, CopyOriginResponse]{name: "copy origin", protocol: dataProtocol}
-	// ReplicaState asks a node how recent its replicas of a volume group are, and whether it could promote them.
-	ReplicaState = Op[VolumesRequest, ReplicaStateResponse]{name: "copied", protocol: dataProtocol}
-	// ListReplicas returns the snapshot times of a node's replicas of a volume group, or of all its replicas if no volume is named.
-	ListReplicas = Op[VolumesRequest, VolumesResponse]{name: "copies", protocol: dataProtocol}
+	// CopyState asks a node how recent its copies of a volume group are, and whether it could promote them.
+	CopyState = Op[VolumesRequest, CopyStateResponse]{name: "copied", protocol: dataProtocol}
+	// ListCopies returns the snapshot times of a node's copies of a volume group, or of all its copies if no volume is named.
+	ListCopies = Op[VolumesRequest, VolumesResponse]{name: "copies", protocol: dataProtocol}
 	// VolumeSizes returns the sizes of the named volumes that a node has, as far as it has measured them.
 	VolumeSizes = Op[Empty, VolumeSizesResponse]{name: "volume-sizes", protocol: dataProtocol}
-	// ListSnapshots returns the earlier snapshots that a node's replica of one volume can restore.
+	// ListSnapshots returns the earlier snapshots that a node's copy of one volume can restore.
 	ListSnapshots = Op[VolumesRequest, VolumesResponse]{name: "past", protocol: dataProtocol}
-	// ReplicateNow asks the primary of one volume to update the caller's replica at once.
+	// ReplicateNow asks the primary of one volume to update the caller's copy at once.
 	ReplicateNow = Op[VolumesRequest, ReplicateNowResponse]{name: "copy now", protocol: dataProtocol}
-	// Promote has a node make its replicas of volumes the primaries. The response has one entry, with their snapshot time.
+	// Promote has a node make its copies of volumes the primaries. The response has one entry, with their snapshot time.
 	Promote = Op[PromoteRequest, VolumesResponse]{name: "take copies", protocol: dataProtocol}
-	// Verify has a node read its replica of one volume against the checksums. That can take hours, in which it reports its progress.
+	// Verify has a node read its copy of one volume against the checksums. That can take hours, in which it reports its progress.
 	Verify = Op[VerifyRequest, VerifyResponse]{name: "verify copy", protocol: logsProtocol, lasts: func(VerifyRequest) bool { return true }}
 )
 
@@ -53,7 +53,7 @@ var (
 	CheckVolumes = Op[CheckVolumesRequest, CheckVolumesResponse]{name: "own volumes", protocol: dataProtocol}
 	// CreateVolume has a node make a named volume, or adopt one that its engine has.
 	CreateVolume = Op[CreateVolumeRequest, Empty]{name: "create volume", protocol: dataProtocol, writes: true}
-	// RestoreVolume has a node make a volume from a snapshot of its replica of another one.
+	// RestoreVolume has a node make a volume from a snapshot of its copy of another one.
 	RestoreVolume = Op[RestoreVolumeRequest, Empty]{name: "restore volume", protocol: dataProtocol}
 	// CheckDiverged lists those of a node's volumes with diverged data that are not as their records say.
 	CheckDiverged = Op[Empty, VolumesResponse]{name: "aside", protocol: dataProtocol}

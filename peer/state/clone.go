@@ -14,9 +14,9 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// firstStanding tells the core on which address and data directory this agent starts, and returns whether the agent counts as its node,
+// firstCloneStatus tells the core on which address and data directory this agent starts, and returns whether the agent counts as its node,
 // as a clone of it, or has to find out. The table has to be open.
-func (s *State) firstStanding() members.Standing {
+func (s *State) firstCloneStatus() members.CloneStatus {
 	cfg := s.Config
 	o := core.Origin{
 		Address: net.JoinHostPort(cfg.Advertise.String(), strconv.Itoa(cmp.Or(cfg.AdvertisePort, cfg.GossipPort))),
@@ -26,7 +26,7 @@ func (s *State) firstStanding() members.Standing {
 	s.lock()
 	defer s.unlock()
 	s.core.CloneCheck.SetOrigin(o)
-	is, _ := s.core.CloneCheck.Standing()
+	is, _ := s.core.CloneCheck.Status()
 	return is
 }
 
@@ -51,16 +51,16 @@ func (s *State) recordedAddress(id string) string {
 func (s *State) CloneError() error {
 	s.lock()
 	defer s.unlock()
-	if is, original := s.core.CloneCheck.Standing(); is == members.Clone {
+	if is, original := s.core.CloneCheck.Status(); is == members.Clone {
 		return s.core.CloneCheck.CloneError(original)
 	}
 	return nil
 }
 
-// TwinError returns the error of [State.CloneError] if another agent with this node's key answers now, and nil otherwise.
-func (s *State) TwinError() error {
-	for _, t := range s.Membership.Twins() {
-		if t.Answers && !t.Standing.Excluded() {
+// CloneError returns the error of [State.CloneError] if another agent with this node's key answers now, and nil otherwise.
+func (s *State) CloneError() error {
+	for _, t := range s.Membership.OtherBoots() {
+		if t.Answers && !t.CloneStatus.Excluded() {
 			s.lock()
 			defer s.unlock()
 			return s.core.CloneCheck.CloneError(t.GossipAddr().String())

@@ -99,7 +99,7 @@ func (s *State) openGossip(ctx context.Context, links Links) (err error) {
 		Port: s.Config.GossipPort, PeerPort: s.Config.PeerPort,
 		Key: s.Config.Secret.GossipKey(), Profile: s.Config.Profile, Tags: s.core.Publisher.Tags(),
 		BookPath: s.Config.Dir.File(identity.Peers), Seeds: s.Config.Seeds,
-		Standing: s.firstStanding(), Recorded: s.recordedAddress,
+		CloneStatus: s.firstCloneStatus(), Recorded: s.recordedAddress,
 		Outdated: world.IsTooOld, HasLeft: s.leftForGood, OnChange: s.Wake, OnTags: s.tagsChanged,
 		Transport: s.Config.Transport, Dial: s.Config.Dial, Host: s.RPC.Host, Log: s.Log,
 		Circuits: links.Circuits, Filter: links.Filter, Paths: links.Paths, Pulse: pulse,

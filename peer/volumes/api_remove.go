@@ -132,9 +132,9 @@ func entriesWithRecord(name string, entries []api.VolumeCopy, records []gossip.R
 func (m *Manager) removalBuilder(name string, node api.NodeID, entries []api.VolumeCopy, purge bool) recordBuilder {
 	// A user who removes one copy has not agreed to lose data. If the copy has writes that exist nowhere else, withdraw
 	// it instead, which preserves the data in a new volume.
-	if diverged := m.divergedReplicaOn(name, node, entries); diverged != nil {
+	if diverged := m.divergedCopyOn(name, node, entries); diverged != nil {
 		return func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-			return c.Volumes.WithdrawReplica(diverged.Key, now)
+			return c.Volumes.WithdrawCopy(diverged.Key, now)
 		}
 	}
 
@@ -146,9 +146,9 @@ func (m *Manager) removalBuilder(name string, node api.NodeID, entries []api.Vol
 	}
 }
 
-// divergedReplicaOn returns the record of the node's copy of a volume, if that copy has writes that exist nowhere else.
+// divergedCopyOn returns the record of the node's copy of a volume, if that copy has writes that exist nowhere else.
 // Otherwise it returns nil.
-func (m *Manager) divergedReplicaOn(name string, node api.NodeID, entries []api.VolumeCopy) *record.Volume {
+func (m *Manager) divergedCopyOn(name string, node api.NodeID, entries []api.VolumeCopy) *record.Volume {
 	w := m.state.View()
 	for _, entry := range entries {
 		if !entry.LateWrites {
@@ -156,7 +156,7 @@ func (m *Manager) divergedReplicaOn(name string, node api.NodeID, entries []api.
 		}
 
 		volume := w.Index.Volume(record.VolumeKey{Name: name, Engine: entry.Engine})
-		if volume.IsReplica() && slices.Contains(w.NodesWithVolume(volume), node) {
+		if volume.IsCopy() && slices.Contains(w.NodesWithVolume(volume), node) {
 			return volume
 		}
 	}

@@ -23,7 +23,7 @@ const (
 // addSnapshots fills in the restorable snapshots of the entries of a volume, by querying all nodes. A former copy has some too.
 // Each node gets extraTime beyond the usual timeout. It returns the name of a live node that has not reported them, or "".
 func (m *Manager) addSnapshots(ctx context.Context, name string, entries []api.VolumeCopy, extraTime time.Duration) (silent string) {
-	wantsCopies := policy.Replicas(m.state.View()).WantedCopies(name) > 0
+	wantsCopies := policy.Copies(m.state.View()).WantedCopies(name) > 0
 	if !wantsCopies && !slices.ContainsFunc(entries, isCopy) {
 		return ""
 	}

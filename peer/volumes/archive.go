@@ -157,14 +157,14 @@ func (m *Manager) exportHere(ctx context.Context, req archiveRequest, archive io
 
 	// The caller's view may be out of date. The volume of a copy is empty, and that of a former primary is outdated.
 	own := m.localVolume(req.Volume).Record
-	if own.IsReplica() || own.IsOutdated() {
+	if own.IsCopy() || own.IsOutdated() {
 		return dirsync.ErrChanged
 	}
-	if err := m.fillFromReplica(ctx, req.Volume); err != nil {
+	if err := m.fillFromCopy(ctx, req.Volume); err != nil {
 		return err
 	}
 
-	demand, _ := policy.Replicas(m.state.View()).DemandOf(req.Volume)
+	demand, _ := policy.Copies(m.state.View()).DemandOf(req.Volume)
 	return m.exporter.Volume(ctx, req.Volume, time.Duration(demand.MaxPause), archive)
 }
 

@@ -52,7 +52,7 @@ func (m *Manager) trashEntry(name string) *trash.Entry {
 		entry.Job = cmp.Or(demand.Job, demand.FormerJob)
 	}
 
-	if volume.Replica {
+	if volume.Copy {
 		entry.Kind = api.DeletedKindCopy
 	} else if volume.TasksMovedAway() {
 		entry.Kind = api.DeletedKindOutdated
@@ -101,7 +101,7 @@ func (m *Manager) serveListDeleted(ctx context.Context, _ rpc.Empty, send func(r
 			Size: entry.Size, CreatedAt: entry.CreatedAt, Copies: entry.Copies, Job: entry.Job, Path: entry.MountPath,
 		}
 
-		// A volume's own files are newer than a replica beside them, unless the volume only held that replica.
+		// A volume's own files are newer than a copy beside them, unless the volume only held that copy.
 		if entry.Kind == api.DeletedKindCopy || !entry.Has(trash.Data) {
 			deleted.Snapshots = replicate.DeletedSnapshots(entry)
 		}

@@ -10,7 +10,7 @@
 //
 // # Terms
 //
-// The primary of a volume is the node with its live data. A copy, which identifiers call a replica, is one snapshot of that
+// The primary of a volume is the node with its live data. A copy is one snapshot of that
 // data on another node. A snapshot is the volume as it was at one instant, and is identified by its snapshot time.
 //
 // A volume group is a set of volumes that share their snapshots, because the same tasks use them.

@@ -38,12 +38,12 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 		return w.requestLeases(ctx, e)
 	case action.Lease:
 		return w.lease(ctx, e)
-	case *effect.AskReplicas:
-		return w.askReplicas(ctx, e)
-	case *effect.PromoteReplicas:
-		return w.promoteReplicas(ctx, e)
-	case effect.VerifyReplicas:
-		return w.verifyReplicas(ctx, e)
+	case *effect.AskCopies:
+		return w.askCopies(ctx, e)
+	case *effect.PromoteCopies:
+		return w.promoteCopies(ctx, e)
+	case effect.VerifyCopies:
+		return w.verifyCopies(ctx, e)
 	case *effect.ReadSnapshotTime:
 		return w.readSnapshotTime(ctx, e)
 	case effect.AskEngine, *effect.FindVolumes, *effect.MakeVolume, effect.DeleteVolume:
@@ -60,8 +60,8 @@ func (w *worker) executeCopy(ctx context.Context, e effect.Effect) error {
 	switch e := e.(type) {
 	case *effect.MigrateVolumes:
 		return w.migrateVolumes(ctx, e)
-	case *effect.UpdateReplicas:
-		return w.updateReplicas(ctx, e)
+	case *effect.UpdateCopies:
+		return w.updateCopies(ctx, e)
 	case *effect.InspectVolumes:
 		return w.inspectVolumes(ctx, e)
 	case *effect.CheckArrival:

@@ -15,11 +15,11 @@ import (
 
 // This file executes the steps of a failover: a node promotes its copies, and the old primary is demoted to a copy.
 
-// askReplicas asks other nodes how recent their copies of the volumes are, and whether they could become the primary. The responses are
+// askCopies asks other nodes how recent their copies of the volumes are, and whether they could become the primary. The responses are
 // stored in the effect.
-func (m *Manager) askReplicas(ctx context.Context, e *effect.AskReplicas) error {
-	e.Found = map[api.NodeID]effect.ReplicaState{}
-	for node, resp := range callEach(ctx, m, rpc.ReplicaState, e.At, rpc.VolumesRequest{Volumes: e.Volumes}) {
+func (m *Manager) askCopies(ctx context.Context, e *effect.AskCopies) error {
+	e.Found = map[api.NodeID]effect.CopyState{}
+	for node, resp := range callEach(ctx, m, rpc.CopyState, e.At, rpc.VolumesRequest{Volumes: e.Volumes}) {
 		e.Found[node] = resp.Decode()
 	}
 	return ctx.Err()
@@ -57,30 +57,30 @@ func (m *Manager) inspectSnapshot(ctx context.Context, names []string) (time.Tim
 	return snapshotTime, damaged, err
 }
 
-// serveReplicaState reports whether this node is a candidate for a failover of the requested volumes. The response has the snapshot time of
+// serveCopyState reports whether this node is a candidate for a failover of the requested volumes. The response has the snapshot time of
 // the local copies, whether they are damaged, whether the node has capacity, and whether a promotion is already in progress.
-func (m *Manager) serveReplicaState(ctx context.Context, req rpc.VolumesRequest) (rpc.ReplicaStateResponse, error) {
+func (m *Manager) serveCopyState(ctx context.Context, req rpc.VolumesRequest) (rpc.CopyStateResponse, error) {
 	if len(req.Volumes) == 0 {
-		return rpc.ReplicaStateResponse{}, nil
+		return rpc.CopyStateResponse{}, nil
 	}
 
 	local := &effect.ReadSnapshotTime{Volumes: req.Volumes}
 	if err := m.readSnapshotTime(ctx, local); err != nil {
-		return rpc.ReplicaStateResponse{}, err
+		return rpc.CopyStateResponse{}, err
 	}
 
-	result := effect.ReplicaState{SnapshotTime: local.SnapshotTime, Damaged: local.Damaged}
+	result := effect.CopyState{SnapshotTime: local.SnapshotTime, Damaged: local.Damaged}
 	m.state.Read(func(c *core.Core) {
 		now := time.Now()
 		result.HasCapacity = c.Volumes.CanRunTasks(req.Volumes, now)
 		result.Promoting = c.Volumes.Promoting(req.Volumes, now)
 	})
-	return rpc.EncodeReplicaState(result), nil
+	return rpc.EncodeCopyState(result), nil
 }
 
-// promoteReplicas turns a node's copies of e.Volumes into writable volumes, and sets e.SnapshotTime to the time of their
+// promoteCopies turns a node's copies of e.Volumes into writable volumes, and sets e.SnapshotTime to the time of their
 // data. The node is e.On, or this node if e.On is empty.
-func (m *Manager) promoteReplicas(ctx context.Context, e *effect.PromoteReplicas) (err error) {
+func (m *Manager) promoteCopies(ctx context.Context, e *effect.PromoteCopies) (err error) {
 	if e.On != "" {
 		e.SnapshotTime, err = m.promoteOn(ctx, e.On, rpc.PromoteRequest{Volumes: e.Volumes, Damaged: e.Damaged})
 		return err

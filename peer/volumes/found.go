@@ -97,8 +97,8 @@ func (m *Manager) describeContents(ctx context.Context, find *policy.Find, scanL
 			return err
 		}
 	}
-	find.Replica = !find.Changed.IsZero()
-	find.Empty = !find.Replica
+	find.Copy = !find.Changed.IsZero()
+	find.Empty = !find.Copy
 	return nil
 }
 

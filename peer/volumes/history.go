@@ -37,7 +37,7 @@ func (m *Manager) duplicateCopy(ctx context.Context, name string, forFailover bo
 	var elsewhere []time.Time
 	for _, other := range state.ListFromAll(ctx, m.state, rpc.ListSnapshots, rpc.VolumesRequest{Volumes: []string{name}}, volumesIn) {
 		engine := w.Node(other.Node).Engine()
-		if engine != w.Engine && w.Index.HasReplica(name, engine) {
+		if engine != w.Engine && w.Index.HasCopy(name, engine) {
 			elsewhere = append(elsewhere, other.Past...)
 		}
 	}

@@ -39,7 +39,7 @@ type inspector struct {
 	// checkAnonymous is [Manager.checkAnonymousVolumes]. It is nil if the node does not support volumes.
 	checkAnonymous func(ctx context.Context, w *world.World, last *anonymousCheck) []alerts.Condition
 
-	replicas, volumes, foundData, anonymous state.Poller
+	copies, volumes, foundData, anonymous state.Poller
 
 	mu       sync.Mutex // guards suspects
 	suspects []string   // the volumes whose copies the next round checks for damage
@@ -52,9 +52,9 @@ func (in *inspector) run(ctx context.Context, view func() *world.World) {
 
 	// Check for stale or damaged copies.
 	if in.snapshotTime != nil {
-		cache := map[string]*cachedReplica{}
-		check := func(w *world.World) []alerts.Condition { return in.inspectReplicas(ctx, w, cache) }
-		work.Go(func() { in.replicas.Run(ctx, view, check) })
+		cache := map[string]*cachedCopy{}
+		check := func(w *world.World) []alerts.Condition { return in.inspectCopies(ctx, w, cache) }
+		work.Go(func() { in.copies.Run(ctx, view, check) })
 	}
 
 	// Check for volumes that have disappeared from the engine.
@@ -85,7 +85,7 @@ func (in *inspector) run(ctx context.Context, view func() *world.World) {
 func (m *Manager) Conditions() []alerts.Condition {
 	in := m.inspector
 	return slices.Concat(
-		in.replicas.Conditions(), in.volumes.Conditions(), in.foundData.Conditions(), in.anonymous.Conditions(),
+		in.copies.Conditions(), in.volumes.Conditions(), in.foundData.Conditions(), in.anonymous.Conditions(),
 		m.undeletedConditions(),
 	)
 }
@@ -94,7 +94,7 @@ func (m *Manager) Conditions() []alerts.Condition {
 func (m *Manager) newInspector() *inspector {
 	in := &inspector{}
 	if m.canCopy {
-		in.damaged = m.isReplicaDamaged
+		in.damaged = m.isCopyDamaged
 		in.writers = m.writersOf
 		in.snapshotTime = func(ctx context.Context, volume string) (time.Time, error) {
 			return m.replicator.SnapshotTime(ctx, []string{volume})
@@ -114,8 +114,8 @@ func (m *Manager) newInspector() *inspector {
 	return in
 }
 
-// isReplicaDamaged reports whether files of the local copy of a volume are missing or known to differ.
-func (m *Manager) isReplicaDamaged(ctx context.Context, volume string) (bool, error) {
+// isCopyDamaged reports whether files of the local copy of a volume are missing or known to differ.
+func (m *Manager) isCopyDamaged(ctx context.Context, volume string) (bool, error) {
 	damaged, err := m.replicator.Damaged(ctx, []string{volume})
 	if errors.Is(err, snapshot.ErrDamaged) {
 		// Even the copy's list of files is unreadable.

@@ -70,7 +70,7 @@ func (in *inspector) checkFoundData(ctx context.Context, w *world.World, cache m
 		fact := alerts.FoundData{
 			Volume:      name,
 			Incarnation: scan.Incarnation,
-			Replica:     scan.Replica,
+			Copy:        scan.Copy,
 			Changed:     scan.Changed,
 		}
 		conditions = append(conditions, alerts.Condition{Fact: fact})

@@ -17,14 +17,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// A machine is a node with a replica of the volume of a scheduled job. Tests change it only while the inspector sleeps.
+// A machine is a node with a copy of the volume of a scheduled job. Tests change it only while the inspector sleeps.
 type machine struct {
 	*inspector
 	t *testing.T
 
-	snapshot      time.Time // zero while the replica is kept current
+	snapshot      time.Time // zero while the copy is kept current
 	broken, hangs bool
-	checks        int // how often the replica was checked for damage
+	checks        int // how often the copy was checked for damage
 }
 
 func start(t *testing.T) *machine {
@@ -34,7 +34,7 @@ func start(t *testing.T) *machine {
 	spec.Name, spec.Driver, spec.Image, spec.Copies = "db", "docker", "db:1", 1
 	spec.Type, spec.Schedule, spec.Volumes = api.BatchJob, "@daily", []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}
 	x.SetJob("db", &record.Job{Spec: spec.Spec(), Timer: record.Timer{AwaitsFirstRun: true}})
-	r, err := (&record.Volume{Replica: true, Key: record.VolumeKey{Name: "data", Engine: "engineofa"}, Stamp: stamp}).Record(time.Now())
+	r, err := (&record.Volume{Copy: true, Key: record.VolumeKey{Name: "data", Engine: "engineofa"}, Stamp: stamp}).Record(time.Now())
 	testkit.Must(t, err)
 	x.Apply(r, time.Now())
 	view := func() *world.World {
@@ -65,7 +65,7 @@ func (m *machine) finds(when string, after time.Duration, want ...string) {
 	time.Sleep(after)
 	synctest.Wait()
 	var got []string
-	for _, c := range alerts.NewReport("", 1, m.replicas.Conditions(), time.Now()).Conditions {
+	for _, c := range alerts.NewReport("", 1, m.copies.Conditions(), time.Now()).Conditions {
 		got = append(got, fmt.Sprint(c.Kind, " ", c.Subject))
 	}
 	if !slices.Equal(got, want) {
@@ -73,7 +73,7 @@ func (m *machine) finds(when string, after time.Duration, want ...string) {
 	}
 }
 
-func TestOldReplica(t *testing.T) {
+func TestOldCopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := start(t)
 		m.snapshot = time.Now().Add(-time.Hour)
@@ -90,7 +90,7 @@ func TestOldReplica(t *testing.T) {
 	})
 }
 
-func TestDamagedReplica(t *testing.T) {
+func TestDamagedCopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := start(t)
 		m.finds("while it is intact", 150*time.Minute)

@@ -134,7 +134,7 @@ func (m *Manager) setUpTransfers(driver runtime.FilesDriver, tunnels *tunnel.Tun
 		Freezer:     state.DriverWith[runtime.Freezer](m.state),
 		Tunnel:      tunnels,
 		Prepare:     m.prepareForData,
-		Accepts:     m.acceptsReplica,
+		Accepts:     m.acceptsCopy,
 		Locks:       locks,
 		Log:         m.log,
 		Aside:       saver,
@@ -150,22 +150,22 @@ func (m *Manager) setUpTransfers(driver runtime.FilesDriver, tunnels *tunnel.Tun
 	})
 
 	m.migrator = migrate.Open(migrate.Config{
-		Dir:             filepath.Join(m.cfg.Dir.Path, "carried"),
-		Engine:          engine,
-		Tunnel:          tunnels,
-		Prepare:         m.prepareForData,
-		IsBeingRemoved:  m.isRemoved,
-		Locks:           locks,
-		MayReplace:      m.checkReplaceable,
-		Aside:           saver,
-		Log:             m.log,
-		Trash:           m.trash,
-		SetAsideReplica: m.replicator.SetAsideReplica,
-		MovedAwayAt:     func(name string) time.Time { return m.volumeInfo(name).TasksLeftAt },
+		Dir:            filepath.Join(m.cfg.Dir.Path, "carried"),
+		Engine:         engine,
+		Tunnel:         tunnels,
+		Prepare:        m.prepareForData,
+		IsBeingRemoved: m.isRemoved,
+		Locks:          locks,
+		MayReplace:     m.checkReplaceable,
+		Aside:          saver,
+		Log:            m.log,
+		Trash:          m.trash,
+		SetAsideCopy:   m.replicator.SetAsideCopy,
+		MovedAwayAt:    func(name string) time.Time { return m.volumeInfo(name).TasksLeftAt },
 	})
 
 	m.scrubber = scrub.New(scrub.Config{
-		Volumes:      func() []string { return slices.Concat(volumes.OwnReplicas(m.state.View())...) },
+		Volumes:      func() []string { return slices.Concat(volumes.OwnCopies(m.state.View())...) },
 		Verify:       m.verifyAndReport,
 		LastVerified: m.replicator.Verified,
 		Check:        m.replicator.Check,
@@ -180,8 +180,8 @@ func (m *Manager) registerHandlers() {
 	rpc.Announce.Handle(e, m.serveAnnounce)
 	rpc.CompareEngine.Handle(e, m.serveCompareEngine)
 	rpc.RequestLeases.Handle(e, m.serveLeaseRequests)
-	rpc.ReplicaState.Handle(e, m.serveReplicaState)
-	rpc.ListReplicas.Handle(e, m.serveListReplicas)
+	rpc.CopyState.Handle(e, m.serveCopyState)
+	rpc.ListCopies.Handle(e, m.serveListCopies)
 	rpc.VolumeSizes.Handle(e, m.serveVolumeSizes)
 	rpc.ListSnapshots.Handle(e, m.serveListSnapshots)
 	rpc.ReplicateNow.Handle(e, m.serveReplicateNow)

@@ -71,8 +71,8 @@ func (m *Manager) moveTarget(task api.Task, nameOrID string) (api.Node, error) {
 	return target, nil
 }
 
-// replicaIsDamaged is the warning for a move to a damaged copy.
-const replicaIsDamaged = "the copy has damaged or missing files (to list them, run: orch events)"
+// copyIsDamaged is the warning for a move to a damaged copy.
+const copyIsDamaged = "the copy has damaged or missing files (to list them, run: orch events)"
 
 // A move is a user's request to run a task with data on another node.
 type move struct {
@@ -158,7 +158,7 @@ func (mv *move) taskAfterMove(ctx context.Context, id string, task api.Task, tar
 
 // moveBoundTask moves a task that is tied to a node by named volumes or host directories. Any anonymous volumes follow automatically.
 func (mv *move) moveBoundTask(ctx context.Context, w *world.World) error {
-	copies := w.ReplicasOf(mv.slot)
+	copies := w.CopiesOf(mv.slot)
 	missingData := policy.Recovery(w).Awaited(w.Job(mv.slot.Job), mv.slot)
 	if missingData == nil {
 		return mv.moveFromPrimaries(ctx, w, copies)
@@ -184,7 +184,7 @@ func (mv *move) moveBoundTask(ctx context.Context, w *world.World) error {
 
 // moveFromPrimaries chooses how to move the task, depending on whether the nodes with its live data (the primaries) are
 // reachable. The copies argument is nil if the volumes are not replicated.
-func (mv *move) moveFromPrimaries(ctx context.Context, w *world.World, copies *world.Replicas) error {
+func (mv *move) moveFromPrimaries(ctx context.Context, w *world.World, copies *world.Copies) error {
 	reachable, unreachable := volumes.SplitByReachability(w, mv.slot)
 	partlyReachable := len(reachable) > 0 && len(unreachable) > 0
 	if partlyReachable && !mv.withoutData {
@@ -201,7 +201,7 @@ func (mv *move) moveFromPrimaries(ctx context.Context, w *world.World, copies *w
 }
 
 // moveReplicated moves a task whose volumes have copies on other nodes.
-func (mv *move) moveReplicated(ctx context.Context, w *world.World, copies *world.Replicas) error {
+func (mv *move) moveReplicated(ctx context.Context, w *world.World, copies *world.Copies) error {
 	primaryDown := copies.Primary == ""
 	if primaryDown {
 		if mv.withoutData {
@@ -223,7 +223,7 @@ func (mv *move) moveReplicated(ctx context.Context, w *world.World, copies *worl
 }
 
 // canUpdateTarget reports whether the target has a copy, and the primary still has the volumes to update it from.
-func (mv *move) canUpdateTarget(ctx context.Context, w *world.World, copies *world.Replicas) bool {
+func (mv *move) canUpdateTarget(ctx context.Context, w *world.World, copies *world.Copies) bool {
 	targetHasCopy := volumes.OnEngineOf(w, mv.target.ID, copies.Nodes...)
 	return targetHasCopy && !mv.primaryHasLost(ctx, copies)
 }
@@ -236,7 +236,7 @@ func (mv *move) moveFromMixedPrimaries(ctx context.Context, w *world.World, reac
 			w.DescribeVolume(w.PrimaryOf(reachable[0])), mv.slot).WithHint(reason.TryMoveWithData, mv.slot)
 	}
 
-	copyNodes := volumes.ReplicaNodes(w, unreachable)
+	copyNodes := volumes.CopyNodes(w, unreachable)
 	if len(copyNodes) == 0 {
 		return mv.moveWithData(ctx, w, nil)
 	}
@@ -248,7 +248,7 @@ func (mv *move) moveFromMixedPrimaries(ctx context.Context, w *world.World, reac
 
 	// Fail over only the unreachable volumes.
 	mv.keptVolumes = reachable
-	if err := mv.failOverToCopy(ctx, &world.Replicas{Volumes: unreachable, Nodes: copyNodes}); err != nil {
+	if err := mv.failOverToCopy(ctx, &world.Copies{Volumes: unreachable, Nodes: copyNodes}); err != nil {
 		return err
 	}
 
@@ -261,8 +261,8 @@ func (mv *move) moveFromMixedPrimaries(ctx context.Context, w *world.World, reac
 }
 
 // primaryHasLost asks the primary node whether any of the replicated volumes is missing there. It returns false if the query fails.
-func (mv *move) primaryHasLost(ctx context.Context, replicas *world.Replicas) bool {
-	lost, _, err := mv.checkSender(ctx, replicas.Primary, replicas.Volumes)
+func (mv *move) primaryHasLost(ctx context.Context, copies *world.Copies) bool {
+	lost, _, err := mv.checkSender(ctx, copies.Primary, copies.Volumes)
 	return err == nil && len(lost) > 0
 }
 
@@ -285,7 +285,7 @@ func (mv *move) writePlacement(ctx context.Context, node api.Node, promoted volu
 	}
 
 	return mv.write(ctx, "the placement of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		return c.Volumes.MoveToReplica(mv.slot, node, promoted, now)
+		return c.Volumes.MoveToCopy(mv.slot, node, promoted, now)
 	})
 }
 
@@ -306,17 +306,17 @@ func (mv *move) write(ctx context.Context, subject string, build recordBuilder) 
 
 // stayOnPrimary handles a move to the node that already has the task's live data. The user thereby chooses that data over
 // any copies that differ. It fails if the node has lost one of the volumes.
-func (mv *move) stayOnPrimary(ctx context.Context, replicas *world.Replicas) error {
-	lost, _, err := mv.checkSender(ctx, replicas.Primary, replicas.Volumes)
+func (mv *move) stayOnPrimary(ctx context.Context, copies *world.Copies) error {
+	lost, _, err := mv.checkSender(ctx, copies.Primary, copies.Volumes)
 	if err != nil {
 		return err
 	}
 	if len(lost) > 0 {
-		return volumes.LostAtPrimary(mv.state.View(), mv.slot, replicas.Primary, lost)
+		return volumes.LostAtPrimary(mv.state.View(), mv.slot, copies.Primary, lost)
 	}
 
 	mv.note = "stays on " + mv.target.Name + " with the data on that node; differing data in copies is set aside"
 	return mv.write(ctx, "the volumes of "+mv.slot.String(), func(c *core.Core, now time.Time) ([]gossip.Record, error) {
-		return c.Volumes.KeepPrimary(replicas.Volumes, now)
+		return c.Volumes.KeepPrimary(copies.Volumes, now)
 	})
 }

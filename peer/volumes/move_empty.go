@@ -44,7 +44,7 @@ func (mv *move) checkVolumesArrive(ctx context.Context, w *world.World, migratio
 	}
 
 	for _, name := range lacking {
-		isRestored := func(find policy.Find) bool { return find.Volume == name && !find.Empty && !find.Replica }
+		isRestored := func(find policy.Find) bool { return find.Volume == name && !find.Empty && !find.Copy }
 		if !slices.ContainsFunc(answer.Finds, isRestored) {
 			return mv.withoutDataError(w, "volume "+name)
 		}

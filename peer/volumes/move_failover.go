@@ -16,10 +16,10 @@ import (
 
 // failOverToCopy restarts a task from the best copy of its volumes, because the node with the live data is unreachable. If
 // that copy is not on the requested node, the data is sent there afterward.
-func (mv *move) failOverToCopy(ctx context.Context, copies *world.Replicas) error {
-	states := mv.replicaStates(ctx, copies.Nodes, copies.Volumes)
+func (mv *move) failOverToCopy(ctx context.Context, copies *world.Copies) error {
+	states := mv.copyStates(ctx, copies.Nodes, copies.Volumes)
 	w := mv.state.View()
-	best, err := volumes.PickReplica(w, mv.slot, copies, states, mv.target.ID)
+	best, err := volumes.PickCopy(w, mv.slot, copies, states, mv.target.ID)
 	if err != nil {
 		return err
 	}
@@ -47,7 +47,7 @@ func (mv *move) failOverToCopy(ctx context.Context, copies *world.Replicas) erro
 
 	mv.addNote(migrationNote)
 	if damaged {
-		mv.addNote(replicaIsDamaged)
+		mv.addNote(copyIsDamaged)
 	}
 	mv.addNote(volumes.NestedMountsWarningFor(w, mv.slot))
 	return mv.writePlacement(ctx, newPrimary, promoted)
@@ -70,7 +70,7 @@ func (mv *move) planLaterMigration(ctx context.Context, w *world.World, source v
 
 // startWithoutData moves a task with replicated volumes without transferring any data. The task uses the complete copies that its new node
 // already has, even damaged ones. The remaining volumes start empty.
-func (mv *move) startWithoutData(ctx context.Context, copies *world.Replicas) error {
+func (mv *move) startWithoutData(ctx context.Context, copies *world.Copies) error {
 	w := mv.state.View()
 	target := mv.target
 	if target.ID == "" {
@@ -98,14 +98,14 @@ func (mv *move) startWithoutData(ctx context.Context, copies *world.Replicas) er
 func (mv *move) promoteCompleteCopies(ctx context.Context, node api.Node, names []string, snapshotTimes map[string]time.Time) error {
 	anyDamaged := false
 	for _, name := range names {
-		replica, ok := mv.replicaState(ctx, node.ID, []string{name})
+		volumeCopy, ok := mv.copyState(ctx, node.ID, []string{name})
 		if !ok {
 			// The node may have a complete copy, which must not be passed over for an empty volume.
 			return api.Errorf(api.NodeUnreachable, "node %s did not report whether its copy of volume %s is complete", node.Name, name)
 		}
 
 		// An incomplete copy has no snapshot time, and cannot be promoted.
-		if replica.SnapshotTime.IsZero() {
+		if volumeCopy.SnapshotTime.IsZero() {
 			continue
 		}
 
@@ -113,13 +113,13 @@ func (mv *move) promoteCompleteCopies(ctx context.Context, node api.Node, names 
 		if err := mv.promote(ctx, node, req, snapshotTimes); err != nil {
 			return err
 		}
-		if replica.Damaged {
+		if volumeCopy.Damaged {
 			anyDamaged = true
 		}
 	}
 
 	if anyDamaged {
-		mv.addNote(replicaIsDamaged)
+		mv.addNote(copyIsDamaged)
 	}
 	return nil
 }
@@ -140,11 +140,11 @@ func (mv *move) promote(ctx context.Context, node api.Node, req rpc.PromoteReque
 	mv.addSideEffect(volumes.DescribeLostSnapshots(w, unsaved, node.ID))
 
 	if mv.dryRun {
-		replica, ok := mv.replicaState(ctx, node.ID, req.Volumes)
+		volumeCopy, ok := mv.copyState(ctx, node.ID, req.Volumes)
 		if !ok {
 			return api.Errorf(api.NodeUnreachable, "node %s did not report the age of its copy", node.Name)
 		}
-		recordSnapshotTime(replica.SnapshotTime)
+		recordSnapshotTime(volumeCopy.SnapshotTime)
 		return nil
 	}
 
@@ -156,24 +156,24 @@ func (mv *move) promote(ctx context.Context, node api.Node, req rpc.PromoteReque
 	return err
 }
 
-// checkReplica checks that a task whose primary has lost volumes can fail over to a copy and then run on the target node. It reports
+// checkCopy checks that a task whose primary has lost volumes can fail over to a copy and then run on the target node. It reports
 // whether the best copy is damaged, and fails if no copy is usable. It does nothing if the slot's volumes are not replicated.
-func (m *Manager) checkReplica(ctx context.Context, slot record.SlotKey, lost []string, target api.NodeID) (damaged bool, err error) {
-	copies := m.state.View().ReplicasOf(slot)
+func (m *Manager) checkCopy(ctx context.Context, slot record.SlotKey, lost []string, target api.NodeID) (damaged bool, err error) {
+	copies := m.state.View().CopiesOf(slot)
 	if copies == nil {
 		return false, nil
 	}
 
 	copies.Volumes = lost
-	states := m.replicaStates(ctx, copies.Nodes, lost)
-	best, err := volumes.PickReplica(m.state.View(), slot, copies, states, target)
+	states := m.copyStates(ctx, copies.Nodes, lost)
+	best, err := volumes.PickCopy(m.state.View(), slot, copies, states, target)
 	return states[best].Damaged, err
 }
 
-// replicaStates queries the given nodes in turn for the state of their copies of the volumes. Nodes that are down or do not respond are
+// copyStates queries the given nodes in turn for the state of their copies of the volumes. Nodes that are down or do not respond are
 // omitted from the result.
-func (m *Manager) replicaStates(ctx context.Context, nodes []api.NodeID, names []string) map[api.NodeID]effect.ReplicaState {
-	states := map[api.NodeID]effect.ReplicaState{}
+func (m *Manager) copyStates(ctx context.Context, nodes []api.NodeID, names []string) map[api.NodeID]effect.CopyState {
+	states := map[api.NodeID]effect.CopyState{}
 	w := m.state.View()
 	for _, id := range nodes {
 		if !w.Node(id).Up() {
@@ -181,7 +181,7 @@ func (m *Manager) replicaStates(ctx context.Context, nodes []api.NodeID, names [
 		}
 
 		req := rpc.VolumesRequest{Volumes: names}
-		resp, err := rpc.ReplicaState.Allow(state.EngineWait).Call(ctx, m.state.RPC, id, req)
+		resp, err := rpc.CopyState.Allow(state.EngineWait).Call(ctx, m.state.RPC, id, req)
 		if err != nil {
 			m.log.WithError(err).WithField("node", id).Debug("failed to get the state of a node's copies")
 			continue
@@ -191,9 +191,9 @@ func (m *Manager) replicaStates(ctx context.Context, nodes []api.NodeID, names [
 	return states
 }
 
-// replicaState queries one node for the state of its copies of the volumes. It returns false if there is no response.
-func (m *Manager) replicaState(ctx context.Context, node api.NodeID, names []string) (effect.ReplicaState, bool) {
-	states := m.replicaStates(ctx, []api.NodeID{node}, names)
-	replica, ok := states[node]
-	return replica, ok
+// copyState queries one node for the state of its copies of the volumes. It returns false if there is no response.
+func (m *Manager) copyState(ctx context.Context, node api.NodeID, names []string) (effect.CopyState, bool) {
+	states := m.copyStates(ctx, []api.NodeID{node}, names)
+	volumeCopy, ok := states[node]
+	return volumeCopy, ok
 }

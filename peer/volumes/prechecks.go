@@ -90,10 +90,10 @@ func (m *Manager) earlierWriter(ctx context.Context, local volumes.LocalVolume) 
 	return found.Writer
 }
 
-// fillFromReplica fills an empty primary volume from the copy stored beside it, if [volumes.LocalVolume.ShouldFillFromReplica] allows that.
+// fillFromCopy fills an empty primary volume from the copy stored beside it, if [volumes.LocalVolume.ShouldFillFromCopy] allows that.
 // This recovers a node whose disk was rolled back to a time when it held only a copy.
-func (m *Manager) fillFromReplica(ctx context.Context, name string) error {
-	allowed, allowDamaged := m.localVolume(name).ShouldFillFromReplica()
+func (m *Manager) fillFromCopy(ctx context.Context, name string) error {
+	allowed, allowDamaged := m.localVolume(name).ShouldFillFromCopy()
 	if !m.canCopy || !allowed {
 		return nil
 	}

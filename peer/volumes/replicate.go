@@ -28,10 +28,10 @@ import (
 // the task is about to stop anyway.
 const movePause = 10 * time.Second
 
-// acceptsReplica reports whether this node accepts a copy of the volume from the given primary, and returns the incarnation for the copy.
-func (m *Manager) acceptsReplica(volume string, primary peer.ID) (incarnation int64, ok bool) {
+// acceptsCopy reports whether this node accepts a copy of the volume from the given primary, and returns the incarnation for the copy.
+func (m *Manager) acceptsCopy(volume string, primary peer.ID) (incarnation int64, ok bool) {
 	m.state.Update(func(c *core.Core) {
-		incarnation, ok = c.Volumes.AcceptsReplica(volume, rpc.NodeID(primary), time.Now())
+		incarnation, ok = c.Volumes.AcceptsCopy(volume, rpc.NodeID(primary), time.Now())
 	})
 	return incarnation, ok
 }
@@ -66,7 +66,7 @@ func (m *Manager) inspectVolumes(ctx context.Context, e *effect.InspectVolumes) 
 
 	// A volume also counts as lost if it has to be recovered from the copy stored beside it, and the recovery fails.
 	for _, name := range e.Volumes {
-		if fillErr := m.fillFromReplica(ctx, name); fillErr != nil {
+		if fillErr := m.fillFromCopy(ctx, name); fillErr != nil {
 			e.Lost = append(e.Lost, name)
 		}
 	}
@@ -77,9 +77,9 @@ func (m *Manager) inspectVolumes(ctx context.Context, e *effect.InspectVolumes) 
 	return ctx.Err()
 }
 
-// updateReplicas sends a new snapshot of the volumes to the nodes that hold copies. The outcome for each node is stored in the effect, so a
+// updateCopies sends a new snapshot of the volumes to the nodes that hold copies. The outcome for each node is stored in the effect, so a
 // failed update is not returned as an error.
-func (w *worker) updateReplicas(ctx context.Context, e *effect.UpdateReplicas) error {
+func (w *worker) updateCopies(ctx context.Context, e *effect.UpdateCopies) error {
 	update := replicate.Update{Volumes: e.Volumes, Jobs: e.Jobs, MaxPause: e.MaxPause}
 	for _, node := range e.To {
 		peerID, err := w.state.RPC.PeerID(node)
@@ -111,7 +111,7 @@ func (w *worker) updateReplicas(ctx context.Context, e *effect.UpdateReplicas) e
 }
 
 // addUpdateFailure stores in the effect why the update of a node's copies has failed.
-func addUpdateFailure(e *effect.UpdateReplicas, node api.NodeID, err error) {
+func addUpdateFailure(e *effect.UpdateCopies, node api.NodeID, err error) {
 	e.Failed[node] = err.Error()
 	if errors.Is(err, replicate.ErrNewer) {
 		e.Newer = append(e.Newer, node)
@@ -121,9 +121,9 @@ func addUpdateFailure(e *effect.UpdateReplicas, node api.NodeID, err error) {
 	}
 }
 
-// verifyReplicas asks each of the given nodes to verify its copies of the volumes. It returns [snapshot.ErrDamaged] as soon as a copy does
+// verifyCopies asks each of the given nodes to verify its copies of the volumes. It returns [snapshot.ErrDamaged] as soon as a copy does
 // not match its checksums.
-func (w *worker) verifyReplicas(ctx context.Context, e effect.VerifyReplicas) error {
+func (w *worker) verifyCopies(ctx context.Context, e effect.VerifyCopies) error {
 	ignoreProgress := func(string) {}
 	for _, node := range e.On {
 		for _, volume := range e.Volumes {
@@ -154,7 +154,7 @@ func (w *worker) migrateReplicated(ctx context.Context, e *effect.MigrateVolumes
 
 	// The copy is about to become the primary, so repair it while the tasks still run.
 	if !e.Last {
-		if err := w.repairReplicas(ctx, e.To, update); err != nil {
+		if err := w.repairCopies(ctx, e.To, update); err != nil {
 			return err
 		}
 	}
@@ -220,9 +220,9 @@ func (m *Manager) servePromote(ctx context.Context, req rpc.PromoteRequest) (rpc
 	return rpc.VolumesResponse{Volumes: []api.VolumeCopy{entry}}, nil
 }
 
-// serveListReplicas lists this node's copies with their snapshot times. The requested volumes are treated as one group, which is a set of
+// serveListCopies lists this node's copies with their snapshot times. The requested volumes are treated as one group, which is a set of
 // volumes that are snapshotted together. An empty request lists all groups.
-func (m *Manager) serveListReplicas(ctx context.Context, req rpc.VolumesRequest) (rpc.VolumesResponse, error) {
+func (m *Manager) serveListCopies(ctx context.Context, req rpc.VolumesRequest) (rpc.VolumesResponse, error) {
 	if !m.canCopy {
 		return rpc.VolumesResponse{}, nil
 	}
@@ -231,7 +231,7 @@ func (m *Manager) serveListReplicas(ctx context.Context, req rpc.VolumesRequest)
 	}
 
 	var entries []api.VolumeCopy
-	for _, group := range volumes.OwnReplicas(m.state.View()) {
+	for _, group := range volumes.OwnCopies(m.state.View()) {
 		entries = append(entries, m.listGroup(ctx, group)...)
 	}
 	return rpc.VolumesResponse{Volumes: entries}, nil
@@ -240,7 +240,7 @@ func (m *Manager) serveListReplicas(ctx context.Context, req rpc.VolumesRequest)
 // listGroup lists this node's copies of volumes that are snapshotted together, sorted by name.
 func (m *Manager) listGroup(ctx context.Context, names []string) []api.VolumeCopy {
 	// An entry's Shows field is the time of the snapshot that all of its volumes have, or nil if there is none.
-	groupEntry := m.describeReplicas(ctx, names)
+	groupEntry := m.describeCopies(ctx, names)
 	lacksCommonSnapshot := len(names) > 1 && groupEntry.Shows == nil
 
 	var entries []api.VolumeCopy
@@ -258,7 +258,7 @@ func (m *Manager) listGroup(ctx context.Context, names []string) []api.VolumeCop
 
 // describeSeparately returns the listing entry for one copy in a group that has no common snapshot.
 func (m *Manager) describeSeparately(ctx context.Context, name string) api.VolumeCopy {
-	entry := m.describeReplicas(ctx, []string{name})
+	entry := m.describeCopies(ctx, []string{name})
 	if entry.Shows != nil {
 		entry.Reason = reason.Join(entry.Reason,
 			"no automatic failover: this node's copies of the tasks' volumes have no snapshot in common")
@@ -266,9 +266,9 @@ func (m *Manager) describeSeparately(ctx context.Context, name string) api.Volum
 	return entry
 }
 
-// describeReplicas returns one listing entry for this node's copies of the named volumes. The entry has their common snapshot time, if any,
+// describeCopies returns one listing entry for this node's copies of the named volumes. The entry has their common snapshot time, if any,
 // and a reason if the copies are incomplete or damaged. The caller fills in the name.
-func (m *Manager) describeReplicas(ctx context.Context, names []string) api.VolumeCopy {
+func (m *Manager) describeCopies(ctx context.Context, names []string) api.VolumeCopy {
 	entry := api.VolumeCopy{Node: m.state.ID, NodeName: m.cfg.Name, Copy: true}
 
 	local := &effect.ReadSnapshotTime{Volumes: names}

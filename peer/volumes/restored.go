@@ -224,7 +224,7 @@ func (m *Manager) contentsOf(ctx context.Context, driver runtime.VolumeDriver, v
 	if snapshotTime.IsZero() {
 		return volumes.NoData, err
 	}
-	return volumes.OnlyReplica, err
+	return volumes.OnlyCopy, err
 }
 
 // guessContents is for a volume whose files the agent cannot see. If the volume exists, it is assumed to have data.

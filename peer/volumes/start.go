@@ -43,7 +43,7 @@ func (m *Manager) Attach(ctx context.Context, spec *runtime.Spec) (done func(), 
 		if !v.Named() {
 			continue
 		}
-		if err := m.fillFromReplica(ctx, v.Source); err != nil {
+		if err := m.fillFromCopy(ctx, v.Source); err != nil {
 			return nil, err
 		}
 	}

@@ -34,7 +34,7 @@ func (m *Manager) findOtherData(ctx context.Context, e *effect.FindOtherData) er
 	for id, node := range w.Nodes {
 		// The files of a leftover are no surprise, and its host directory keeps them even after a removal.
 		known := w.Index.Volume(record.VolumeKey{Name: name, Engine: node.Engine()})
-		keepsFiles := known != nil && !known.Replica && (known.Exists() || e.Volume.Directory() != "")
+		keepsFiles := known != nil && !known.Copy && (known.Exists() || e.Volume.Directory() != "")
 		isMoveTarget := primary != nil && primary.MigrateTo == id
 		if !node.Up() || node.Engine() == w.Engine || keepsFiles || isMoveTarget {
 			continue
@@ -67,7 +67,7 @@ func (m *Manager) hasOtherData(ctx context.Context, node api.NodeID, volume api.
 
 	// A volume that orch has created may hold an unfinished transfer.
 	answer := m.searchNode(ctx, node, rpc.SearchRequest{Volumes: []string{volume.Source}, Dry: true})
-	hasFiles := func(find policy.Find) bool { return find.HasData() && find.Foreign && !find.Replica }
+	hasFiles := func(find policy.Find) bool { return find.HasData() && find.Foreign && !find.Copy }
 	return slices.ContainsFunc(answer.Finds, hasFiles), answer.Fault == ""
 }
 

@@ -79,7 +79,7 @@ func (v *views) setStartTime(name string, at time.Time) {
 // pinSnapshots creates a task's view of the local copies of the named volumes. It fails if a copy is out of date.
 func (m *Manager) pinSnapshots(ctx context.Context, task runtime.Labels, volumeNames []string) (map[string]string, error) {
 	slot := record.SlotKey{Job: task.Job, Incarnation: task.Incarnation, Slot: task.Slot}
-	if err := policy.Replicas(m.state.View()).CheckReplicas(slot); err != nil {
+	if err := policy.Copies(m.state.View()).CheckCopies(slot); err != nil {
 		return nil, err
 	}
 	if err := m.checkCurrent(ctx, volumeNames); err != nil {
@@ -98,7 +98,7 @@ func (m *Manager) checkCurrent(ctx context.Context, volumes []string) error {
 		}
 
 		hasSnapshot := !snapshotTime.IsZero()
-		tooOld := policy.Replicas(m.state.View()).WhyTooOld(name, snapshotTime)
+		tooOld := policy.Copies(m.state.View()).WhyTooOld(name, snapshotTime)
 		if hasSnapshot && tooOld != nil {
 			return tooOld.Err()
 		}
@@ -113,8 +113,8 @@ func (m *Manager) checkCurrent(ctx context.Context, volumes []string) error {
 // the new primary. Such a copy may be recent, but it does not hold the data that the tasks have used since the failover.
 func (m *Manager) checkNotDiverged(ctx context.Context, name string) error {
 	unproven, err := m.replicator.MayHaveUnsentWrites(ctx, name)
-	if unproven && policy.Replicas(m.state.View()).CanUpdate(name) {
-		return reason.New(reason.ReplicaIncomplete, name).Err()
+	if unproven && policy.Copies(m.state.View()).CanUpdate(name) {
+		return reason.New(reason.NoCompleteCopy, name).Err()
 	}
 	return err
 }

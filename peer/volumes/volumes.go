@@ -80,7 +80,7 @@ func (m *Manager) makeVolume(ctx context.Context, driver runtime.VolumeDriver, e
 	}
 
 	// An empty volume may have its data in a copy beside it.
-	return m.fillFromReplica(ctx, e.Volume.Source)
+	return m.fillFromCopy(ctx, e.Volume.Source)
 }
 
 // deleteVolume deletes a named volume, unless another cluster on this engine may be using it.

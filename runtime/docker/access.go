@@ -51,7 +51,7 @@ func (p *plan) confine(a api.Access, netRaw bool) {
 	for _, v := range a.Volumes { // unlike docker run -v, this does not create a missing directory
 		kind := mount.TypeBind
 		switch {
-		case v.OfCopy(): // mountReplicaViews mounts it later
+		case v.OfCopy(): // mountCopyViews mounts it later
 			continue
 		case v.OfImage():
 			p.imageMounts = append(p.imageMounts, v)

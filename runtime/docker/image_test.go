@@ -77,8 +77,8 @@ func TestVolumesOfTheImage(t *testing.T) {
 	var hostnames []string
 	for _, command := range []string{"touch", "cat"} {
 		c := r.start(t, spec)
-		if code := r.exec(t, c.ID, command, "/data/x"); code != 0 || !slices.Equal(c.Kept, []string{"/data"}) {
-			t.Errorf("%s in attempt %d, which keeps %q, ends with %d", command, spec.Labels.Epoch, c.Kept, code)
+		if code := r.exec(t, c.ID, command, "/data/x"); code != 0 || !slices.Equal(c.AnonymousPaths, []string{"/data"}) {
+			t.Errorf("%s in attempt %d, which keeps %q, ends with %d", command, spec.Labels.Epoch, c.AnonymousPaths, code)
 		}
 		hostnames = append(hostnames, r.awaitTexts(t, c.ID, 1)...)
 		r.discard(t, c.ID)
@@ -89,8 +89,8 @@ func TestVolumesOfTheImage(t *testing.T) {
 	}
 	spec.Scratch = []string{"/data"}
 	c = r.start(t, spec)
-	if len(c.Kept) > 0 {
-		t.Errorf("with data that may be lost it keeps %q", c.Kept)
+	if len(c.AnonymousPaths) > 0 {
+		t.Errorf("with data that may be lost it keeps %q", c.AnonymousPaths)
 	}
 	r.discard(t, c.ID)
 }

@@ -81,7 +81,7 @@ func (d *Driver) list(ctx context.Context, node api.NodeID) ([]runtime.Container
 	}
 	for i, c := range found {
 		if c != nil && c.State == runtime.Exited && d.isClaimed(strings.TrimPrefix(ownName(all[i].Names), "/")) { // it is starting again
-			found[i] = &runtime.Container{ID: c.ID, Labels: c.Labels, Proof: c.Proof, State: runtime.Created, Kept: c.Kept}
+			found[i] = &runtime.Container{ID: c.ID, Labels: c.Labels, Proof: c.Proof, State: runtime.Created, AnonymousPaths: c.AnonymousPaths}
 		}
 	}
 	if node != "" {
@@ -191,7 +191,7 @@ func fromSummary(s container.Summary, labels runtime.Labels, before cachedContai
 		c.Health = before.Health
 		c.HealthReport = before.HealthReport
 		c.Declared = before.Declared
-		c.Kept = before.Kept
+		c.AnonymousPaths = before.AnonymousPaths
 		c.Anonymous = before.Anonymous
 	}
 	if c.State == runtime.Exited {
@@ -284,7 +284,7 @@ func containerOf(labels runtime.Labels, in container.InspectResponse) runtime.Co
 	c := runtime.Container{ID: in.ID, Labels: labels, State: stateOf(s.Status), StartedAt: timeOf(s.StartedAt)}
 	c.Anonymous = anonymousIn(labels.Job, in)
 	c.Declared = imageVolumes(in.Config)
-	c.Kept = declaredPaths(c.Anonymous)
+	c.AnonymousPaths = declaredPaths(c.Anonymous)
 
 	switch {
 	case c.State == runtime.Running:

@@ -121,7 +121,7 @@ func (d *Driver) startExited(
 		}
 		defer d.release(name)
 	}
-	if err := p.mountReplicaViews(ctx, spec); err != nil {
+	if err := p.mountCopyViews(ctx, spec); err != nil {
 		return runtime.Container{}, err
 	}
 	begin := func(ctx context.Context) (runtime.Container, error) { return d.startAgain(ctx, p, in, spec.DNS) }
@@ -138,7 +138,7 @@ func (d *Driver) startNew(
 			return runtime.Container{}, err
 		}
 	}
-	if err := p.mountReplicaViews(ctx, spec); err != nil {
+	if err := p.mountCopyViews(ctx, spec); err != nil {
 		return runtime.Container{}, err
 	}
 	begin := func(ctx context.Context) (runtime.Container, error) { return d.create(ctx, p) }

@@ -119,8 +119,8 @@ func TestForeignAnonymousVolumeMountedByName(t *testing.T) {
 	spec := r.spec("redis", "sleep")
 	spec.Access.Volumes = mounts
 	task := r.start(t, spec)
-	if len(task.Kept) > 0 || len(task.Anonymous) > 0 {
-		t.Errorf("got the anonymous volumes %v and %v, want none", task.Kept, task.Anonymous)
+	if len(task.AnonymousPaths) > 0 || len(task.Anonymous) > 0 {
+		t.Errorf("got the anonymous volumes %v and %v, want none", task.AnonymousPaths, task.Anonymous)
 	}
 	r.discard(t, task.ID)
 	if err := r.cli.VolumeRemove(t.Context(), mounts[0].Source, false); err != nil {

@@ -37,11 +37,11 @@ type Behaviour struct {
 	StopTakes time.Duration // how long it takes to end when asked; after the grace it is killed
 	HangStop  bool          // it cannot be stopped, and Stop returns only when its context ends
 
-	Memory  api.Bytes // its working set
-	CPUs    api.CPUs  // what it keeps busy
-	Kept    []string  // the VOLUME directories of its image
-	Listens []uint16  // the ports on which it listens
-	Output  []string  // the lines that it writes to stdout when it starts
+	Memory         api.Bytes // its working set
+	CPUs           api.CPUs  // what it keeps busy
+	AnonymousPaths []string  // the VOLUME directories of its image
+	Listens        []uint16  // the ports on which it listens
+	Output         []string  // the lines that it writes to stdout when it starts
 
 	// CPUTime replaces CPUs for a use that varies. It returns the container's total, or false if the
 	// container cannot be measured. It must not call the driver.

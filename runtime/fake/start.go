@@ -62,7 +62,7 @@ func (d *Driver) create(spec runtime.Spec) (*container, error) {
 	c := &container{behaviour: does, volumes: volumes, ended: make(chan struct{})}
 	c.ID = fmt.Sprintf("%s#%d", name, d.starts[name])
 	c.Labels = l
-	c.Anonymous = d.anonymousOf(spec, does.Kept)
+	c.Anonymous = d.anonymousOf(spec, does.AnonymousPaths)
 	c.State = runtime.Created
 	if d.containers[c.ID] == nil && d.containers[spec.Again] != nil {
 		c.ID = spec.Again
@@ -86,8 +86,8 @@ func (d *Driver) create(spec runtime.Spec) (*container, error) {
 		c.Network = owner.Network
 	}
 
-	c.Declared = does.Kept
-	c.Kept = declaredPaths(c.Anonymous)
+	c.Declared = does.AnonymousPaths
+	c.AnonymousPaths = declaredPaths(c.Anonymous)
 	d.containers[c.ID] = c
 	d.history = append(d.history, Entry{At: time.Now(), Event: Starting, ID: c.ID, Labels: l})
 	return c, nil

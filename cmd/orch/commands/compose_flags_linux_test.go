@@ -51,7 +51,7 @@ volumes: {data: }
 		t.Run(tt.lines, func(t *testing.T) {
 			withVolumes(t, func(t *testing.T, r *volumeRig) {
 				r.useOnlyFirstNode()
-				r.Script(fake.Behaviour{Kept: []string{"/image"}})
+				r.Script(fake.Behaviour{AnonymousPaths: []string{"/image"}})
 				r.must(compose + "up -d")
 				for _, s := range append(r.firstTaskOf("shop-web").Storage, r.firstTaskOf("shop-db").Storage...) {
 					r.write(0, s.Source, "old")
@@ -115,7 +115,7 @@ func TestRenewalSaysWhatItDoes(t *testing.T) {
 	const restore = "A rollback does not bring back the old anonymous volumes. To restore them: orch volume restore shop-db_m@"
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.useOnlyFirstNode()
-		r.Script(fake.Behaviour{Kept: []string{"/image"}})
+		r.Script(fake.Behaviour{AnonymousPaths: []string{"/image"}})
 		r.must(composeIn(t, fmt.Sprintf(file, 1)) + "up -d")
 		compose := composeIn(t, fmt.Sprintf(file, 2))
 		r.must(compose + "up -d")

@@ -31,7 +31,7 @@ func withDatabases(t *testing.T, test func(*testing.T, anonymousRig)) {
 		r.Play(func(spec runtime.Spec) fake.Behaviour {
 			name, tag, _ := strings.Cut(spec.Image, ":")
 			crashes := tag == "crash" || spec.Env["CRASH"] != ""
-			b := fake.Behaviour{Kept: declared[name], Ends: crashes, RunFor: 2 * time.Second, ExitCode: 1}
+			b := fake.Behaviour{AnonymousPaths: declared[name], Ends: crashes, RunFor: 2 * time.Second, ExitCode: 1}
 			if tag == "broken" {
 				b.StartErr = errors.New("no such program")
 			}

@@ -24,7 +24,7 @@ func withAnonymous(t *testing.T, test func(*testing.T, anonymousRig)) {
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.Play(func(spec runtime.Spec) (b fake.Behaviour) {
 			if strings.HasPrefix(spec.Image, "pg") {
-				b.Kept = []string{"/pg/data"}
+				b.AnonymousPaths = []string{"/pg/data"}
 			}
 			b.Ends = slices.Equal(spec.Command, []string{"true"})
 			return b

@@ -34,7 +34,7 @@ func (r anonymousRig) mustOn(node int, line string) {
 func TestImageThatMovesItsVolumeRaisesAnAlert(t *testing.T) {
 	withAnonymous(t, func(_ *testing.T, r anonymousRig) {
 		r.Play(func(spec runtime.Spec) fake.Behaviour {
-			return fake.Behaviour{Kept: []string{map[string]string{"pg:17": "/pg/data", "pg:18": "/pg"}[spec.Image]}}
+			return fake.Behaviour{AnonymousPaths: []string{map[string]string{"pg:17": "/pg/data", "pg:18": "/pg"}[spec.Image]}}
 		})
 		r.deployOnFirst("{image: 'pg:17'}")
 		r.writeAt("shop-db.0", "/pg/data")

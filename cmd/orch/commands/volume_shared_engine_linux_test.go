@@ -91,7 +91,7 @@ func TestSharedEngineMoveWithoutEffectWarns(t *testing.T) {
 
 func TestSharedEngineMoveOfAnonymousVolumes(t *testing.T) {
 	withSharedEngine(t, func(_ *testing.T, r sharedRig) {
-		r.Play(func(runtime.Spec) fake.Behaviour { return fake.Behaviour{Kept: []string{"/data"}} })
+		r.Play(func(runtime.Spec) fake.Behaviour { return fake.Behaviour{AnonymousPaths: []string{"/data"}} })
 		r.must("run --name db db:1")
 		r.must("move db.0 n2")
 		r.must("stop db")
@@ -208,7 +208,7 @@ func TestSharedEngineLastDrainWaitsForVolumes(t *testing.T) {
 
 func TestSharedEngineDrainWithNamedAndAnonymousVolumes(t *testing.T) {
 	withSharedEngine(t, func(t *testing.T, r sharedRig) {
-		r.Play(func(runtime.Spec) fake.Behaviour { return fake.Behaviour{Kept: []string{"/kept"}} })
+		r.Play(func(runtime.Spec) fake.Behaviour { return fake.Behaviour{AnonymousPaths: []string{"/kept"}} })
 		r.runAt(0, "db")
 		r.runAt(1, "worker")
 		_, want := anonymousRig{r.volumeRig}.mounted("db.0", "/kept")

@@ -15,7 +15,7 @@ var hostLabel = regexp.MustCompile(`[\w-]+`)
 func (m *maker) warnOfContainerNames() {
 	check := func(text string, path ...string) {
 		for _, name := range hostLabel.FindAllString(strings.ToLower(text), -1) {
-			service, index := m.plan.replicaNamed(name)
+			service, index := m.plan.copyNamed(name)
 			if service != nil {
 				m.warn(path, "%s reaches any replica of %s; to reach only that one, use %d.tasks.%s",
 					name, service.Name, index, service.Job.NameInProject())
@@ -32,9 +32,9 @@ func (m *maker) warnOfContainerNames() {
 	}
 }
 
-// replicaNamed returns the service and the index of the task whose container Docker Compose would give this name. It returns nil unless
+// copyNamed returns the service and the index of the task whose container Docker Compose would give this name. It returns nil unless
 // the service can have several replicas, including that one.
-func (p Plan) replicaNamed(name string) (service *Service, index int) {
+func (p Plan) copyNamed(name string) (service *Service, index int) {
 	prefix := strings.TrimRight(name, "0123456789")
 	number, err := strconv.Atoi(name[len(prefix):])
 	if err != nil || number == 0 {

@@ -176,7 +176,7 @@ func (p *Project) resolve(ctx context.Context, s Source) (err error) {
 	if err := p.deriveSteps(); err != nil {
 		return err
 	}
-	return p.resolveReplicaMounts(ctx)
+	return p.resolveCopyMounts(ctx)
 }
 
 // checkFound returns an error if there are no files, or one does not exist.
@@ -211,7 +211,7 @@ func (p *Project) options(s Source, more ...cli.ProjectOptionsFn) (*cli.ProjectO
 		cli.WithConfigFileEnv, cli.WithDefaultConfigPath,
 		cli.WithEnvFiles(s.EnvFiles...), withSizes, p.withDotEnv, // again, since the files may lie in another directory
 		cli.WithDefaultProfiles(s.Profiles...), cli.WithName(s.Project),
-		cli.WithLoadOptions(p.expansion.limitInterpolation, allowReplicaMounts),
+		cli.WithLoadOptions(p.expansion.limitInterpolation, allowCopyMounts),
 		p.withSizesOfOthers, cli.WithoutEnvironmentResolution, cli.WithoutLabelsResolution, // see readEnvFiles
 	}
 	return cli.NewProjectOptions(s.Files, slices.Concat(usual, more)...)

@@ -17,7 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
-// copiesKey is the key with which a service or a volume asks for a number of replicas of its data.
+// copiesKey is the key with which a service or a volume asks for a number of copies of its data.
 const copiesKey = "x-orch-copies"
 
 // findMigratable fills m.migratable with the local directories that services with the key x-orch-copies mount. Each becomes a

@@ -50,8 +50,8 @@ func (p part) mounts() {
 			} else if propagates {
 				p.refuse(at, "not supported: a directory that can move with %s cannot propagate mounts", copiesKey)
 			}
-		case typeReplica:
-			p.mountReplica(at, c)
+		case typeCopy:
+			p.mountCopy(at, c)
 			continue
 		case types.VolumeTypeTmpfs:
 			p.job.Tmpfs = append(p.job.Tmpfs, tmpfs(c))

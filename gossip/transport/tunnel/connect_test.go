@@ -18,7 +18,7 @@ import (
 func TestCloneGivesUpItsDataConnection(t *testing.T) {
 	original, server := openPair(t)
 	testkit.Must(t, ping(t, server, original))
-	clone := openTwin(t, original)
+	clone := openSecond(t, original)
 	p2ptest.Connect(t, clone.main, server.main)
 	testkit.Must(t, ping(t, clone, server))
 

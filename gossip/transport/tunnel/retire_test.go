@@ -16,11 +16,11 @@ func succeed(t *testing.T, old, other *node) *node {
 	old.Linger(t.Context(), nil)
 	p2p.KeepOnlyData(old.main)
 	testkit.Await(t, "the main connection has ended", func() bool { return !p2p.HasDirect(other.main, old.main.ID()) })
-	return openTwin(t, old)
+	return openSecond(t, old)
 }
 
-// openTwin returns a node with the key of n and a task of its own.
-func openTwin(t *testing.T, n *node) *node {
+// openSecond returns a node with the key of n and a task of its own.
+func openSecond(t *testing.T, n *node) *node {
 	t.Helper()
 	key := n.main.Peerstore().PrivKey(n.main.ID())
 	next := &node{main: p2ptest.Open(t, p2p.Config{Listen: "/ip4/127.0.0.1/tcp/0", Key: key, Network: secret(), Limits: p2ptest.Limits(t)})}

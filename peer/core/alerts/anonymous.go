@@ -39,7 +39,7 @@ func wantsCopies(w *world.World, job *record.Job, slot record.SlotKey) bool {
 
 	for _, volume := range job.Spec.WrittenVolumes() {
 		name := volume.For(slot.Slot).Source
-		if policy.Replicas(w).WantedCopies(name) > 0 {
+		if policy.Copies(w).WantedCopies(name) > 0 {
 			return true
 		}
 	}

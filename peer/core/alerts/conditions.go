@@ -119,7 +119,7 @@ type (
 	// FailingRequests says that most of the requests that the node proxies to a job's domains fail.
 	FailingRequests struct{ Job string }
 
-	// FailingTask says that a task, such as "web.0@2", responds to the node's requests with errors while another replica works.
+	// FailingTask says that a task, such as "web.0@2", responds to the node's requests with errors while another copy works.
 	FailingTask struct{ Attempt string }
 
 	// StuckScaling says that the node measures an autoscaled job, and has long been unable to scale it.
@@ -140,17 +140,17 @@ type (
 
 // Facts about data and images.
 type (
-	// OldReplica says that the node's copy of a volume is not being kept up to date.
-	OldReplica struct {
+	// OldCopy says that the node's copy of a volume is not being kept up to date.
+	OldCopy struct {
 		Volume   string
 		Snapshot time.Time // zero if the copy is incomplete
 	}
 
-	// DamagedReplica says that the node's copy of a volume is missing files or does not match its checksums.
-	DamagedReplica struct{ Volume string }
+	// DamagedCopy says that the node's copy of a volume is missing files or does not match its checksums.
+	DamagedCopy struct{ Volume string }
 
-	// BlockedReplica says that the node cannot promote its copy because a running container uses the target volume.
-	BlockedReplica struct{ Volume, Container string }
+	// BlockedCopy says that the node cannot promote its copy because a running container uses the target volume.
+	BlockedCopy struct{ Volume, Container string }
 
 	// LeftData says that the node has an anonymous volume with files, whose task has continued without it.
 	LeftData struct {
@@ -178,7 +178,7 @@ type (
 	FoundData struct {
 		Volume      string
 		Incarnation int64
-		Replica     bool      // only a copy was found
+		Copy        bool      // only a copy was found
 		Changed     time.Time // when the data last changed, or zero
 	}
 
@@ -198,10 +198,10 @@ type volumeFact interface {
 	volume() string
 }
 
-func (f OldReplica) volume() string     { return f.Volume }
-func (f DamagedReplica) volume() string { return f.Volume }
-func (f BlockedReplica) volume() string { return f.Volume }
-func (f LostVolume) volume() string     { return f.Volume }
+func (f OldCopy) volume() string     { return f.Volume }
+func (f DamagedCopy) volume() string { return f.Volume }
+func (f BlockedCopy) volume() string { return f.Volume }
+func (f LostVolume) volume() string  { return f.Volume }
 
 // factsOfType iterates over the conditions whose fact has type F, and yields each fact with its start time.
 func factsOfType[F Fact](conditions []Condition) iter.Seq2[F, time.Time] {

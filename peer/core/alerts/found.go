@@ -53,7 +53,7 @@ func wasForgottenBefore(volume, primary *record.Volume) bool {
 // isOrdinaryCopy reports whether the record is a copy that has not diverged and was not left behind
 // by a move. Removed copies count, because a node refuses a copy if its volume has other data.
 func isOrdinaryCopy(volume *record.Volume) bool {
-	return volume.Replica && !volume.Diverged && volume.LeftAt.IsZero()
+	return volume.Copy && !volume.Diverged && volume.LeftAt.IsZero()
 }
 
 // A finding is data without a record (see [FoundData]), together with the node that reported it.
@@ -80,7 +80,7 @@ func findings(in Input) map[string][]finding {
 			}
 
 			byVolume[data.Volume] = append(byVolume[data.Volume], finding{
-				FoundVolume: bidding.FoundVolume{Volume: data.Volume, Engine: engine, Replica: data.Replica, Changed: data.Changed},
+				FoundVolume: bidding.FoundVolume{Volume: data.Volume, Engine: engine, Copy: data.Copy, Changed: data.Changed},
 				node:        node,
 				incarnation: data.Incarnation,
 				since:       since,
@@ -98,7 +98,7 @@ func isUnexpectedData(w *world.World, data FoundData, engine string) bool {
 
 	// The node may not have deleted a removed copy yet.
 	local := w.Index.Volume(record.VolumeKey{Name: data.Volume, Engine: engine})
-	isKnownCopy := data.Replica && local != nil && local.Replica
+	isKnownCopy := data.Copy && local != nil && local.Copy
 	return !isKnownCopy
 }
 
@@ -163,7 +163,7 @@ func NodeWithNewerData(in Input, name, engine string) string {
 	}
 
 	newest := slices.MinFunc(all, func(a, b finding) int { return bidding.NewestFirst(a.FoundVolume, b.FoundVolume) })
-	if newest.Replica {
+	if newest.Copy {
 		return "" // a mere copy does not count
 	}
 	if newest.Changed.After(local.Changed) {
@@ -224,7 +224,7 @@ func isRankUnknown(all []finding, found finding) bool {
 
 // mayBeNewer reports whether a finding is at least as recent as the first-ranked one, and only one of the two is a copy.
 func mayBeNewer(found, first finding) bool {
-	return !found.Changed.Before(first.Changed) && found.Replica != first.Replica
+	return !found.Changed.Before(first.Changed) && found.Copy != first.Copy
 }
 
 // foundDataAlert tells the user that a volume on the node contains unrecorded data, and how to start using
@@ -241,8 +241,8 @@ func foundDataAlert(w *world.World, found finding) api.Alert {
 	}
 
 	code := reason.FoundData
-	if found.Replica {
-		code = reason.FoundReplica
+	if found.Copy {
+		code = reason.FoundCopy
 	} else if found.incarnation == 0 {
 		code = reason.FoundForeign
 	}
@@ -289,7 +289,7 @@ func withPreconditions(w *world.World, found finding, advice *reason.Reason) *re
 // adviseSwitch returns the commands that make a task use the data that was found on the node.
 func adviseSwitch(w *world.World, node *world.Node, found bidding.FoundVolume) *reason.Reason {
 	target := nodeArgument(w, node)
-	if found.Replica || w.Index.HasReplica(found.Volume, node.Engine()) {
+	if found.Copy || w.Index.HasCopy(found.Volume, node.Engine()) {
 		target += " --without-data" // a plain move would bring the task's current data along
 	}
 

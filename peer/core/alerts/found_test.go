@@ -14,8 +14,8 @@ import (
 func TestNewestFoundDataComeFirst(t *testing.T) {
 	c := nodetest.NewWatched(t, 0)
 	c.SetVolume(string(record.FormerNode), record.FormerEngine, record.Volume{})
-	found := func(incarnation, changed int64, replica bool) []alerts.Condition {
-		return []alerts.Condition{dataFound("pgdata", incarnation, replica, time.Unix(changed, 0))}
+	found := func(incarnation, changed int64, isCopy bool) []alerts.Condition {
+		return []alerts.Condition{dataFound("pgdata", incarnation, isCopy, time.Unix(changed, 0))}
 	}
 	const unranked = "one of 2 (cannot tell which is newest): node "
 	for _, tt := range []struct {
@@ -57,8 +57,8 @@ func TestFoundDataAreInDoubtWhileNodesStillLook(t *testing.T) {
 
 func TestAlertOfFoundData(t *testing.T) {
 	c := nodetest.NewWatched(t, 0)
-	finds := func(node string, incarnation int64, replica bool) {
-		c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID(node): {dataFound("data", incarnation, replica, time.Unix(1e9, 0))}}
+	finds := func(node string, incarnation int64, isCopy bool) {
+		c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID(node): {dataFound("data", incarnation, isCopy, time.Unix(1e9, 0))}}
 	}
 	id := func(node string) string { return "data_found/data/" + nodetest.ID(node).Short() }
 	finds("n1", 7, false)
@@ -75,7 +75,7 @@ func TestAlertOfFoundData(t *testing.T) {
 	c.Says(c.Wants("when a third node has a copy", id("n3")), "n3 has a copy of volume data", "orch status --dismiss data")
 }
 
-func TestAlertOfDataInTheWayOfAReplica(t *testing.T) {
+func TestAlertOfDataInTheWayOfACopy(t *testing.T) {
 	c := nodetest.NewWatched(t, 2)
 	c.Pass(time.Minute)
 	c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID("n2"): {dataFound("data", 7, true, time.Time{})}}
@@ -85,9 +85,9 @@ func TestAlertOfDataInTheWayOfAReplica(t *testing.T) {
 		"orch status --dismiss data")
 }
 
-func dataFound(volume string, incarnation int64, replica bool, changed time.Time) alerts.Condition {
+func dataFound(volume string, incarnation int64, isCopy bool, changed time.Time) alerts.Condition {
 	if changed.Unix() == 0 {
 		changed = time.Time{}
 	}
-	return alerts.Condition{Fact: alerts.FoundData{Volume: volume, Incarnation: incarnation, Replica: replica, Changed: changed}}
+	return alerts.Condition{Fact: alerts.FoundData{Volume: volume, Incarnation: incarnation, Copy: isCopy, Changed: changed}}
 }

@@ -71,7 +71,7 @@ func lostVolumeAlert(w *world.World, primary *record.Volume) api.Alert {
 	name := primary.Key.Name
 	node := w.NameOf(w.NodeOfVolume(primary))
 
-	hasCopy := slices.ContainsFunc(w.Volumes(name), func(volume *record.Volume) bool { return volume.Replica })
+	hasCopy := slices.ContainsFunc(w.Volumes(name), func(volume *record.Volume) bool { return volume.Copy })
 	code := reason.VolumeMissingNoCopies
 	if hasCopy {
 		code = reason.VolumeMissingHasCopies

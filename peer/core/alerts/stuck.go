@@ -106,10 +106,10 @@ func whyRoleChangeBlocked(in Input, volume *record.Volume) *reason.Reason {
 	if volume.Role() == record.RoleDemoting && volume.Fault != "" && w.IsReachable(volume) {
 		return reason.New(reason.DemotionFails, volume.Key.Name, w.NameOf(w.NodeOfVolume(volume)))
 	}
-	if !volume.IsReplica() {
+	if !volume.IsCopy() {
 		return nil
 	}
-	if blocked, _, ok := findVolumeFact[BlockedReplica](in, volume); ok {
+	if blocked, _, ok := findVolumeFact[BlockedCopy](in, volume); ok {
 		return reason.New(reason.CopyInUse, blocked.Container, w.NameOf(w.NodeOfVolume(volume)), volume.Key.Name)
 	}
 	return nil

@@ -226,7 +226,7 @@ func whyNotRunning(in Input, job *record.Job, slot record.SlotKey) *reason.Reaso
 // whyDataUnavailable explains why a task cannot start for lack of its data. It returns nil if data is not the obstacle.
 func whyDataUnavailable(in Input, job *record.Job, slot record.SlotKey) *reason.Reason {
 	w := in.World
-	if why := policy.Replicas(w).WhyNoReplica(job, slot); why != nil {
+	if why := policy.Copies(w).WhyNoCopy(job, slot); why != nil {
 		return why // the task reads a volume copy that no live node has
 	}
 	if why := whyLost(in, job, slot); why != nil {

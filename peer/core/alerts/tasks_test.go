@@ -82,7 +82,7 @@ func TestAlertOfDataOnASilentEngine(t *testing.T) {
 	}
 }
 
-// TestFailoverIsAnnounced looks from the node of a replica at a task whose primary has just died.
+// TestFailoverIsAnnounced looks from the node of a copy at a task whose primary has just died.
 func TestFailoverIsAnnounced(t *testing.T) {
 	primary := nodetest.NewWatched(t, 2)
 	primary.Pass(time.Minute)

@@ -27,18 +27,18 @@ func TestAlertsOfCopies(t *testing.T) {
 	c.Pass(2 * time.Minute)
 	c.Wants("when it is again")
 
-	finds := func(r alerts.Replica) {
+	finds := func(r alerts.Copy) {
 		c.Reports = map[api.NodeID][]alerts.Condition{
-			nodetest.ID("n2"): alerts.ReplicaConditions(c.World(c.Now), map[string]alerts.Replica{"data": r}),
+			nodetest.ID("n2"): alerts.CopyConditions(c.World(c.Now), map[string]alerts.Copy{"data": r}),
 		}
 	}
-	finds(alerts.Replica{SnapshotTime: c.Now, Unchanged: 2 * time.Minute})
+	finds(alerts.Copy{SnapshotTime: c.Now, Unchanged: 2 * time.Minute})
 	c.Wants("when it has missed one update")
-	finds(alerts.Replica{SnapshotTime: c.Now, Unchanged: time.Hour})
+	finds(alerts.Copy{SnapshotTime: c.Now, Unchanged: time.Hour})
 	c.Says(c.Wants("when the primary has stopped in silence", "copy_old/data"), "on node n2 has not been updated since", list)
-	finds(alerts.Replica{Unchanged: time.Hour})
+	finds(alerts.Copy{Unchanged: time.Hour})
 	c.Says(c.Wants("when the copy was deleted", "copy_missing/data"), "on node n2 is incomplete", list)
-	finds(alerts.Replica{SnapshotTime: c.Now, Damaged: true})
+	finds(alerts.Copy{SnapshotTime: c.Now, Damaged: true})
 	c.Says(c.Wants("when it is damaged", "copy_damaged/data/"+nodetest.ID("n2").Short()), "checksum mismatches", "orch volume verify data")
 
 	c.Reports = nil
@@ -46,7 +46,7 @@ func TestAlertsOfCopies(t *testing.T) {
 	c.SetAway("n4")
 	c.Pass(15 * time.Minute)
 	c.Says(c.Wants("when too few nodes are left", "copy_missing/data"), "has 1 of the 2 copies", list)
-	c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID("n3"): {{Fact: alerts.OldReplica{Volume: "data", Snapshot: noon}}}}
+	c.Reports = map[api.NodeID][]alerts.Condition{nodetest.ID("n3"): {{Fact: alerts.OldCopy{Volume: "data", Snapshot: noon}}}}
 	c.Wants("when the last one is old too", "copy_missing/data", "copy_old/data")
 	c.Reports = nil
 	c.Write(change.Stop("db", api.WriteOptions{}))

@@ -103,7 +103,7 @@ func (MixedVersions) encode() Encoded {
 	return Encoded{Kind: api.AlertVersionsVary}
 }
 
-func (f OldReplica) encode() Encoded {
+func (f OldCopy) encode() Encoded {
 	detail := ""
 	if !f.Snapshot.IsZero() {
 		detail = f.Snapshot.UTC().Format(time.RFC3339)
@@ -111,11 +111,11 @@ func (f OldReplica) encode() Encoded {
 	return Encoded{Kind: api.AlertCopyOld, Subject: f.Volume, Detail: detail}
 }
 
-func (f DamagedReplica) encode() Encoded {
+func (f DamagedCopy) encode() Encoded {
 	return Encoded{Kind: api.AlertCopyDamaged, Subject: f.Volume}
 }
 
-func (f BlockedReplica) encode() Encoded {
+func (f BlockedCopy) encode() Encoded {
 	return Encoded{Kind: api.AlertCopyBlocked, Subject: f.Volume, Detail: f.Container}
 }
 
@@ -137,7 +137,7 @@ func (f UndeletedData) encode() Encoded {
 }
 
 func (f FoundData) encode() Encoded {
-	detail := fmt.Sprintf(foundDetail, f.Incarnation, f.Replica, max(f.Changed.Unix(), 0))
+	detail := fmt.Sprintf(foundDetail, f.Incarnation, f.Copy, max(f.Changed.Unix(), 0))
 	return Encoded{Kind: api.AlertDataFound, Subject: f.Volume, Detail: detail}
 }
 
@@ -220,8 +220,8 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 	api.AlertNodeCutOff:         func(e Encoded) Fact { return BrokenLink{api.NodeID(e.Subject), e.Detail} },
 	api.AlertPathMTU:            func(e Encoded) Fact { return NarrowPath{api.NodeID(e.Subject)} },
 	api.AlertVersionsVary:       func(Encoded) Fact { return MixedVersions{} },
-	api.AlertCopyDamaged:        func(e Encoded) Fact { return DamagedReplica{e.Subject} },
-	api.AlertCopyBlocked:        func(e Encoded) Fact { return BlockedReplica{e.Subject, e.Detail} },
+	api.AlertCopyDamaged:        func(e Encoded) Fact { return DamagedCopy{e.Subject} },
+	api.AlertCopyBlocked:        func(e Encoded) Fact { return BlockedCopy{e.Subject, e.Detail} },
 	api.AlertCopyMissing:        func(e Encoded) Fact { return LostVolume{e.Subject} },
 	api.AlertDeleteFailed:       func(e Encoded) Fact { return UndeletedData{e.Subject, e.Detail} },
 	api.AlertImageMissing:       func(e Encoded) Fact { return MissingImage{e.Subject} },
@@ -276,7 +276,7 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 	},
 	api.AlertCopyOld: func(e Encoded) Fact {
 		snapshot, _ := time.Parse(time.RFC3339, e.Detail)
-		return OldReplica{e.Subject, snapshot}
+		return OldCopy{e.Subject, snapshot}
 	},
 	api.AlertDataLeft: func(e Encoded) Fact {
 		f := LeftData{Volume: e.Subject}
@@ -293,7 +293,7 @@ var decoders = map[api.AlertKind]func(Encoded) Fact{
 	api.AlertDataFound: func(e Encoded) Fact {
 		f := FoundData{Volume: e.Subject}
 		var changed int64
-		_, _ = fmt.Sscanf(e.Detail, foundDetail, &f.Incarnation, &f.Replica, &changed)
+		_, _ = fmt.Sscanf(e.Detail, foundDetail, &f.Incarnation, &f.Copy, &changed)
 		if changed > 0 {
 			f.Changed = time.Unix(changed, 0)
 		}

@@ -41,7 +41,7 @@ type FindWriters struct {
 	Writers []runtime.ForeignWriter
 }
 
-// Run starts a container, with the lease that [volumes.Manager.FirstLease] returns at that instant. Missing images are pulled
+// Run starts a container, with the lease that [volumes.Planner.FirstLease] returns at that instant. Missing images are pulled
 // first.
 type Run struct {
 	Driver, Job string

@@ -84,24 +84,24 @@ func DeleteOf(a action.Discard) DeleteVolume {
 // MigrateVolumes sends named volumes of this node to another one. A second MigrateVolumes for the same volumes sends only what
 // has changed since.
 type MigrateVolumes struct {
-	Volumes     map[string]int64 // the volumes by name, each with the incarnation it gets if the target has to create it
-	Jobs        []string         // the jobs whose tasks follow the volumes: the target gets what they need
-	To          api.NodeID
-	Outdated    []string // volumes of which the target has outdated data to set aside, see [volumes.OutdatedOn]
-	HasReplicas bool     // the target has copies of all volumes, and needs only what has changed since
-	Chosen      bool     // a user has named the target
-	Last        bool     // the final pass: nothing writes anymore, and afterwards the target has all data
+	Volumes   map[string]int64 // the volumes by name, each with the incarnation it gets if the target has to create it
+	Jobs      []string         // the jobs whose tasks follow the volumes: the target gets what they need
+	To        api.NodeID
+	Outdated  []string // volumes of which the target has outdated data to set aside, see [volumes.OutdatedOn]
+	HasCopies bool     // the target has copies of all volumes, and needs only what has changed since
+	Chosen    bool     // a user has named the target
+	Last      bool     // the final pass: nothing writes anymore, and afterwards the target has all data
 
 	Unnamed map[string]runtime.TaskVolume // by their names here, the volumes that become unnamed volumes of tasks on the target
 	InUse   []string                      // volumes to which tasks that stay here keep writing
 
 	Unprepared bool // the target could not fetch what the tasks need; it is valid after an error
 
-	Moves map[string]uint64 // the ID of each volume's move, if Last is set and HasReplicas is not
+	Moves map[string]uint64 // the ID of each volume's move, if Last is set and HasCopies is not
 
 	Incarnations map[string]int64 // the incarnation that each volume has on the target
 	Existing     []string         // volumes of these names that the target had already, and that stay as they are
-	SnapshotTime time.Time        // the instant of the data on the target, if HasReplicas and Last are set
+	SnapshotTime time.Time        // the instant of the data on the target, if HasCopies and Last are set
 	// Newer says that the target's copies have data that this node never sent, and were left alone. It is valid after an error
 	// too.
 	Newer bool

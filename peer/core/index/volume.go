@@ -31,10 +31,10 @@ func (x *Index) NextVolumeIncarnation(k record.VolumeKey, now time.Time) int64 {
 	return int64(record.NextIncarnation(now.UnixMilli(), x.Volume(k)))
 }
 
-// HasReplica reports whether an engine has a copy of the named volume.
-func (x *Index) HasReplica(volume, engine string) bool {
+// HasCopy reports whether an engine has a copy of the named volume.
+func (x *Index) HasCopy(volume, engine string) bool {
 	v := x.Volume(record.VolumeKey{Name: volume, Engine: engine})
-	return v != nil && !v.Removed && v.Replica
+	return v != nil && !v.Removed && v.Copy
 }
 
 // ReplicatedVolumes lists the names of the volumes that have copies, or are to have some, sorted.
@@ -60,7 +60,7 @@ func (x *Index) ReplicatedVolumes() []string {
 
 // isReplicated reports whether the volume is a copy, or a primary that should have copies.
 func isReplicated(volume *record.Volume) bool {
-	if volume.Replica {
+	if volume.Copy {
 		return true
 	}
 	return volume.CopyDemand != nil && volume.CopyDemand.Count > 0
@@ -166,7 +166,7 @@ func (x *Index) JobMissedByRemoval(volume *record.Volume) *record.Job {
 	if !volume.Removed {
 		return nil
 	}
-	if volume.Unused || volume.Replica {
+	if volume.Unused || volume.Copy {
 		return nil // no task was using the data
 	}
 	if volume.Incarnation == 0 {

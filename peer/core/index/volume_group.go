@@ -70,13 +70,13 @@ func (x *Index) HasSplitVolumes(key record.SlotKey) bool {
 	return false
 }
 
-// HasReplicas reports whether an engine has a copy of each volume of a group. It is false for a group without volumes.
-func (x *Index) HasReplicas(group record.VolumeGroup, engine string) bool {
+// HasCopies reports whether an engine has a copy of each volume of a group. It is false for a group without volumes.
+func (x *Index) HasCopies(group record.VolumeGroup, engine string) bool {
 	if len(group.Volumes) == 0 {
 		return false
 	}
 	for _, name := range group.Volumes {
-		if !x.HasReplica(name, engine) {
+		if !x.HasCopy(name, engine) {
 			return false
 		}
 	}

@@ -235,7 +235,7 @@ func (f *forecast) whyUncertain(t *displacedTask) *reason.Reason {
 	if t.failsOver {
 		// The table cannot show whether a copy with replication errors is usable.
 		for _, name := range t.job.Spec.BindingVolumes(t.Key.Slot) {
-			if fault := policy.Replicas(f.World).ReplicationError(name); fault != "" {
+			if fault := policy.Copies(f.World).ReplicationError(name); fault != "" {
 				return reason.New(reason.LossCopyFails, name, fault)
 			}
 		}

@@ -109,7 +109,7 @@ func isPlacementBlocked(w *world.World, job *record.Job, key record.SlotKey) boo
 	if w.WhyNoSecret(job) != nil {
 		return true // a secret is missing
 	}
-	if policy.Replicas(w).WhyNoReplica(job, key) != nil {
+	if policy.Copies(w).WhyNoCopy(job, key) != nil {
 		return true // no live node has the volume copy that the task reads
 	}
 	if w.AbsentHolders(job, key) != nil {

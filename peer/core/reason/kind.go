@@ -68,8 +68,8 @@ const (
 	KindAdvisesMove Kind = "advises_move"  // any other failure with such advice
 )
 
-// KindLacksReplica marks a replication error in which a copy is missing, as opposed to outdated.
-const KindLacksReplica Kind = "lacks_replica"
+// KindLacksCopy marks a replication error in which a copy is missing, as opposed to outdated.
+const KindLacksCopy Kind = "lacks_replica"
 
 // publicCodes has the reasons whose kinds are also codes of the API.
 var publicCodes = map[Code]api.ReasonCode{
@@ -128,10 +128,10 @@ func (r *Reason) Kind() Kind {
 		return KindReclaimed
 	case OwnerFailed, OwnerFailedAs:
 		return KindOwnerFailed(fmt.Sprint(r.facts[0]))
-	case NoIntactReplica:
+	case NoIntactCopy:
 		return KindNoWholeCopy
-	case FewReplicas, NoReplicaYet, MountsNotReplicated:
-		return KindLacksReplica
+	case FewCopies, NoCopyYet, MountsNotReplicated:
+		return KindLacksCopy
 	}
 
 	if code, ok := publicCodes[r.code]; ok {
@@ -146,8 +146,8 @@ func (r *Reason) Kind() Kind {
 // advisesMove reports whether the reason, or one nested in it, tells the user how to recover from a failed migration with orch move.
 func (r *Reason) advisesMove() bool {
 	switch r.code {
-	case VolumeLost, PrimaryBehind, MountsStay, UseReplica, UseReplicaOfTime,
-		ReplicaDamaged, ReplicaUnfit, HintStartEmpty, HintUseOldData, HintSkipOldData, OnlyOldData:
+	case VolumeLost, PrimaryBehind, MountsStay, UseCopy, UseCopyOfTime,
+		CopyDamaged, CopyUnfit, HintStartEmpty, HintUseOldData, HintSkipOldData, OnlyOldData:
 		return true
 	}
 	return slices.ContainsFunc(r.facts, func(fact any) bool {

@@ -19,15 +19,15 @@ const (
 	TryCordon       = "to keep new tasks off a node, use orch node cordon; to move its tasks, use orch node drain"
 	TryMoveTogether = "to move both tasks and their volumes, run: orch move %s %s; " +
 		"to move them separately, first run: orch stop %s"
-	TryMoveWithData   = "to move the task with its volumes, run: orch move %s NODE"
-	TryCopyData       = "stop the job, copy the data to another node, then run: orch move %s NODE"
-	TrySecrets        = "to list secrets, run: orch secret ls"
-	TryRemoveSecrets  = "remove unused secrets with orch secret rm; to list secrets, run: orch secret ls"
-	TryOtherSecret    = "first update or remove whatever uses the secret; to change only its value, use orch secret set"
-	TryTokens         = "to list tokens, run: orch api-token ls"
-	TryRemoveTokens   = "remove unused tokens with orch api-token rm; to list tokens, run: orch api-token ls"
-	TryOtherToken     = "choose another name, or remove the existing token first: orch api-token rm %s"
-	TryRepairReplicas = "repair the copies (see orch volume ls), or bring back the node that has the data; " +
+	TryMoveWithData  = "to move the task with its volumes, run: orch move %s NODE"
+	TryCopyData      = "stop the job, copy the data to another node, then run: orch move %s NODE"
+	TrySecrets       = "to list secrets, run: orch secret ls"
+	TryRemoveSecrets = "remove unused secrets with orch secret rm; to list secrets, run: orch secret ls"
+	TryOtherSecret   = "first update or remove whatever uses the secret; to change only its value, use orch secret set"
+	TryTokens        = "to list tokens, run: orch api-token ls"
+	TryRemoveTokens  = "remove unused tokens with orch api-token rm; to list tokens, run: orch api-token ls"
+	TryOtherToken    = "choose another name, or remove the existing token first: orch api-token rm %s"
+	TryRepairCopies  = "repair the copies (see orch volume ls), or bring back the node that has the data; " +
 		"to start from the complete copies only, with the other volumes empty, run: orch move %s %s --without-data"
 	TryRestart = "to run all tasks of the job again: orch restart %s"
 )

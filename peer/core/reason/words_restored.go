@@ -14,7 +14,7 @@ const (
 	NotAdoptedYet        Code = "not adopted since the restore; to adopt the volume on a node, run: orch volume create %s --node NODE"
 	AdoptedEmpty         Code = "created empty because node %s had no data under this name: " +
 		"finish filling the volume before you start the jobs that mount it. For an example, see: orch volume create --help"
-	AdoptedReplica Code = "node %s has only a copy of the volume; to list its snapshots: orch volume history %s; " +
+	AdoptedCopy Code = "node %s has only a copy of the volume; to list its snapshots: orch volume history %s; " +
 		"to start from the copy: orch move TASK %[1]s"
 	StillEmpty Code = "volume %s had data but is now empty: " +
 		"stop the job (orch stop %s) and fill the volume (see orch volume create --help); " +
@@ -32,9 +32,9 @@ const (
 
 // What a user can do about a volume that is lost.
 const (
-	FromBackup     Code = "to restore the data from a backup, first run: orch stop %s && orch volume create %s --node %s"
-	ListVolumes    Code = "to list volumes and their nodes, run: orch volume ls"
-	ReplicaRemains Code = "another node has a copy; to see how to use it, run: orch ps --no-trunc; " +
+	FromBackup  Code = "to restore the data from a backup, first run: orch stop %s && orch volume create %s --node %s"
+	ListVolumes Code = "to list volumes and their nodes, run: orch volume ls"
+	CopyRemains Code = "another node has a copy; to see how to use it, run: orch ps --no-trunc; " +
 		"if the node with the copy is also gone for good, remove both nodes with orch node rm"
 	RemoveFirst      Code = "bring the node back; if it is permanently gone, remove it (orch node rm %s) and try again"
 	BlockedByOldData Code = "the volume's node is gone, but node %s has old data in a volume of this name: specify another node, " +
@@ -68,7 +68,7 @@ const (
 // Alerts about data that an earlier cluster has left on a node.
 const (
 	FoundData     Code = "node %s has data in volume %s from a previous cluster%s"
-	FoundReplica  Code = "node %s has a copy of volume %s from a previous cluster%s"
+	FoundCopy     Code = "node %s has a copy of volume %s from a previous cluster%s"
 	FoundAwaited  Code = "%s; the restored cluster is still waiting for this volume, which was on node %s at backup time"
 	FoundNewest   Code = "newest of %d: %s"
 	FoundOlder    Code = "older than the data on node %s: %s"

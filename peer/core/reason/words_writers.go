@@ -48,10 +48,10 @@ const (
 	AdviseMount Code = "%s. If the task only reads that data, mount it with :ro; if the data is disposable, " +
 		"use --scratch %s (x-orch-scratch in a Compose file)"
 
-	SecondServer   Code = "task %s runs a database server on the same files in %s, and two servers would corrupt them"
-	AdviseCopies   Code = "%s. To " + copiesOrSlots
-	RemoveReplicas Code = "%s. To keep one server, run: orch scale %s 1"
-	TwinGoesFirst  Code = "task %s runs a database server on the same files in %s, and is started first"
+	SecondServer  Code = "task %s runs a database server on the same files in %s, and two servers would corrupt them"
+	AdviseCopies  Code = "%s. To " + copiesOrSlots
+	RemoveCopies  Code = "%s. To keep one server, run: orch scale %s 1"
+	TwinGoesFirst Code = "task %s runs a database server on the same files in %s, and is started first"
 
 	DataOfOthers Code = "directory %s on %s has the data of %s; to keep the data separate, deploy from another path"
 

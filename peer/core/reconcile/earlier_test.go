@@ -75,7 +75,7 @@ func TestReconcileServes(t *testing.T) {
 			w.record(3, me, api.Accepted).OldInstance = known(w, true, 0)
 			w.OldInstanceRestarts = nil
 			old := w.held("c2", 2, runtime.Running)
-			old.Labels.TemplateHash, old.Kept = "old", []string{"/data"}
+			old.Labels.TemplateHash, old.AnonymousPaths = "old", []string{"/data"}
 		}, []string{"stop web.0@2: must stop before its replacement starts [c2] (grace 4s)"}},
 		{"the job is stopped", func(w *localWorld) { failed("other", mine)(w); w.job.Stopped = true }, nil},
 		{"the node drains, and its deadline has passed", func(w *localWorld) {

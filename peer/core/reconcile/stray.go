@@ -135,7 +135,7 @@ func (s *State) whySuperseded(job *record.Job, attempt *record.Assignment, conta
 
 // blocksReplacement reports whether a new attempt on this node needs the old container's resources or anonymous volumes.
 func blocksReplacement(old *action.Container, attempt *record.Assignment) bool {
-	return attempt.StopFirst || len(old.Kept) > 0
+	return attempt.StopFirst || len(old.AnonymousPaths) > 0
 }
 
 // isReplacementReady reports whether the attempt's task can be relied on to serve the slot.

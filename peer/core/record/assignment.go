@@ -407,7 +407,7 @@ func (a *Assignment) AdoptOldInstance(container *runtime.Container) {
 
 // AnonymousVolumesOf returns the AnonymousVolumes value to record for the attempt's container.
 func (a *Assignment) AnonymousVolumesOf(container *runtime.Container) string {
-	if paths := container.Kept; len(paths) > 0 {
+	if paths := container.AnonymousPaths; len(paths) > 0 {
 		return strings.Join(paths, ":")
 	}
 	if a.ContainerID != "" && a.ContainerID != container.ID {

@@ -35,7 +35,7 @@ func decisions(a *record.Assignment) string {
 // The sentences are those of release 0.3.0 (585abb0), letter for letter, and the kinds are what records store. Only the two failed
 // migrations with advice are younger than that release.
 func TestKindsOfOldSentences(t *testing.T) {
-	damaged := reason.New(reason.ReplicaDamaged, "n2", "data", "db.0")
+	damaged := reason.New(reason.CopyDamaged, "n2", "data", "db.0")
 	for _, tt := range []struct {
 		field, sentence string
 		want            reason.Kind
@@ -59,7 +59,7 @@ func TestKindsOfOldSentences(t *testing.T) {
 		{"because", "its last award was declined: it failed", "", reason.New(reason.AwardDeclined, "it failed")},
 		{"because", "n1 left", "", reason.New(reason.OwnerLeft, "n1")},
 		{"not_carried", "no copy is whole of data; n2 has a damaged copy of its volume data; orch move db.0 n2 starts it with what is left",
-			"no_whole_copy", reason.New(reason.NoIntactReplica, "data", damaged)},
+			"no_whole_copy", reason.New(reason.NoIntactCopy, "data", damaged)},
 		{"not_carried", "n1: has lost its volume data: its container engine does not have it any more; " +
 			"orch move db.0 n1 starts the task there with an empty one", "advises_move",
 			reason.New(reason.OfTask, "n1", reason.New(reason.VolumeLost, "data", "db.0", "n1"))},

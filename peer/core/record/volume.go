@@ -79,9 +79,9 @@ type Volume struct {
 	// Arrival is the ID of the move that brought this primary's data, or 0. The node stores the same ID beside the data.
 	Arrival uint64 `json:"arrival,omitempty,string"`
 
-	// Replica says that this volume is a copy, which the primary's node keeps up to date. Priority is [PriorityGivenUp] then, so that no
+	// Copy says that this volume is a copy, which the primary's node keeps up to date. Priority is [PriorityGivenUp] then, so that no
 	// task starts on it.
-	Replica bool `json:"copy,omitempty"`
+	Copy bool `json:"copy,omitempty"`
 	// SnapshotTime is the time of a copy's data, as recorded by its node while the primary was unreachable. It is zero if the time is
 	// unknown or the copy is incomplete.
 	SnapshotTime time.Time `json:"shows,omitzero"`
@@ -114,11 +114,11 @@ type Volume struct {
 	Failover *Failover `json:"came,omitempty"`
 
 	// CopyDemand describes the copies that the volume should have. Only a primary with copies records this field and the next two.
-	CopyDemand   *ReplicaDemand `json:"asked,omitempty"`
-	NestedMounts []string       `json:"mounts,omitempty"` // mount points below the volume, whose data no copy has
-	Lost         bool           `json:"lost,omitempty"`   // the primary's engine does not have the volume any more
+	CopyDemand   *CopyDemand `json:"asked,omitempty"`
+	NestedMounts []string    `json:"mounts,omitempty"` // mount points below the volume, whose data no copy has
+	Lost         bool        `json:"lost,omitempty"`   // the primary's engine does not have the volume any more
 
-	// Fault tells users what the volume's node keeps failing to do with it, see [volumes.Manager.NoteFault].
+	// Fault tells users what the volume's node keeps failing to do with it, see [volumes.Planner.NoteFault].
 	Fault string `json:"fault,omitempty"`
 
 	// Aside is set if orch created this volume to preserve data of another one that would have been overwritten.
@@ -237,7 +237,7 @@ func PrimaryOf(records []*Volume) *Volume {
 		return nil
 	}
 	for _, volume := range records {
-		if !volume.OnNetworkStorage && !volume.Replica {
+		if !volume.OnNetworkStorage && !volume.Copy {
 			return volume
 		}
 	}
@@ -247,7 +247,7 @@ func PrimaryOf(records []*Volume) *Volume {
 // LacksPrimary reports whether a volume has copies or leftovers, but no primary that its tasks still use. The records are those of one
 // name, sorted by [PrimaryFirst].
 func LacksPrimary(records []*Volume) bool {
-	hasCopies := slices.ContainsFunc(records, func(v *Volume) bool { return v.Replica })
+	hasCopies := slices.ContainsFunc(records, func(v *Volume) bool { return v.Copy })
 	primary := PrimaryOf(records)
 	if !hasCopies {
 		return primary != nil && primary.Superseded

@@ -6,9 +6,9 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// ReplicaDemand describes the copies that a volume should have. Jobs request copies, and the primary records their requests so that the
-// copies outlive the jobs. See [policy.ReplicaRules.DemandOf].
-type ReplicaDemand struct {
+// CopyDemand describes the copies that a volume should have. Jobs request copies, and the primary records their requests so that the
+// copies outlive the jobs. See [policy.CopyRules.DemandOf].
+type CopyDemand struct {
 	// Ask holds the number of copies, and a job that requests exactly that number, if any. Records that early releases have stored have
 	// only this field.
 	Ask
@@ -30,7 +30,7 @@ type Ask struct {
 }
 
 // CopyRequests lists each job's request for copies. It also handles records of early releases, which have only a single request.
-func (d *ReplicaDemand) CopyRequests() []Ask {
+func (d *CopyDemand) CopyRequests() []Ask {
 	if len(d.Requests) == 0 && d.Job != "" {
 		return []Ask{d.Ask}
 	}
@@ -39,9 +39,9 @@ func (d *ReplicaDemand) CopyRequests() []Ask {
 
 // OutlastsJobs reports whether the record was written by a version of orch that keeps copying a volume after no job requests copies. Only
 // those versions set Interval. The receiver may be nil.
-func (d *ReplicaDemand) OutlastsJobs() bool { return d != nil && d.Interval != 0 }
+func (d *CopyDemand) OutlastsJobs() bool { return d != nil && d.Interval != 0 }
 
-// MaxReplicaAge returns how long a copy counts as up to date. It allows for one missed update, plus one minute.
-func (d *ReplicaDemand) MaxReplicaAge() time.Duration {
+// MaxCopyAge returns how long a copy counts as up to date. It allows for one missed update, plus one minute.
+func (d *CopyDemand) MaxCopyAge() time.Duration {
 	return 2*time.Duration(d.Interval) + time.Minute
 }

@@ -45,7 +45,7 @@ func (v *Volume) createdByOrch() bool { return v.Incarnation != 0 }
 // existedBefore reports whether the volume exists on its engine without having been created by orch.
 func (v *Volume) existedBefore() bool {
 	// These records can be written before the volume exists.
-	if v.MayBeEmpty || v.Replica || v.AwaitsRestore() {
+	if v.MayBeEmpty || v.Copy || v.AwaitsRestore() {
 		return false
 	}
 	return !v.createdByOrch()

@@ -9,15 +9,15 @@ import "time"
 //	Promote             any                       primary
 //	MarkTasksMovedAway  primary                   left
 //	BeginDemotion       left                      demoting
-//	BecomeReplica       new, left, demoting       replica
-//	BecomeReplica       primary that has lost     replica
-//	EndDemotion         replica                   replica, diverged
+//	BecomeCopy       new, left, demoting       copy
+//	BecomeCopy       primary that has lost     copy
+//	EndDemotion         copy                   copy, diverged
 //	EndDemotion         demoting                  left
-//	UndoReplica         replica that was left     left
+//	UndoCopy         copy that was left     left
 //	Reinstate           left, demoting            primary
 //	GiveUp              primary                   given up
 //	TakeOverFrom        given up                  primary
-//	AdoptReplica        new                       replica
+//	AdoptCopy        new                       copy
 //	Writer.Remove       any                       removed
 //	Writer.UndoRemoval  removed                   the role before
 //
@@ -29,7 +29,7 @@ type VolumeRole string
 const (
 	RoleRemoved  VolumeRole = "removed"  // the record is removed, or there is none
 	RoleDiverged VolumeRole = "diverged" // a copy that may have writes which the primary lacks
-	RoleReplica  VolumeRole = "replica"  // the primary's node keeps it up to date
+	RoleCopy     VolumeRole = "replica"  // the primary's node keeps it up to date
 	RoleDemoting VolumeRole = "demoting" // a former primary that has yet to become a copy
 	RoleLeft     VolumeRole = "left"     // a former primary whose tasks were moved away
 	RoleGivenUp  VolumeRole = "given up" // a user does not want to wait for it
@@ -41,10 +41,10 @@ func (v *Volume) Role() VolumeRole {
 	switch {
 	case v == nil || v.Removed:
 		return RoleRemoved
-	case v.Replica && v.Diverged:
+	case v.Copy && v.Diverged:
 		return RoleDiverged
-	case v.Replica:
-		return RoleReplica
+	case v.Copy:
+		return RoleCopy
 	case v.AwaitsDemotion:
 		return RoleDemoting
 	case v.TasksMovedAway():
@@ -58,14 +58,14 @@ func (v *Volume) Role() VolumeRole {
 // Exists reports whether the volume is neither nil nor removed.
 func (v *Volume) Exists() bool { return v.Role() != RoleRemoved }
 
-// IsReplica reports whether the volume exists and is a copy, diverged or not.
-func (v *Volume) IsReplica() bool {
+// IsCopy reports whether the volume exists and is a copy, diverged or not.
+func (v *Volume) IsCopy() bool {
 	role := v.Role()
-	return role == RoleReplica || role == RoleDiverged
+	return role == RoleCopy || role == RoleDiverged
 }
 
 // IsOriginal reports whether the volume exists and is not a copy.
-func (v *Volume) IsOriginal() bool { return v.Exists() && !v.IsReplica() }
+func (v *Volume) IsOriginal() bool { return v.Exists() && !v.IsCopy() }
 
 // IsPlaceholder reports whether the volume exists only to give a reader, such as a global job, something to mount on this engine. No task
 // has written to it, so it does not count as a primary and does not prevent a copy on the engine.
@@ -104,7 +104,7 @@ func (v *Volume) Promote(priority int) {
 	v.ForReaders = false
 
 	// Clear the state of a copy.
-	v.Replica = false
+	v.Copy = false
 	v.Damaged = false
 	v.FailoverRefusal = ""
 	v.Diverged = false
@@ -165,15 +165,15 @@ func (v *Volume) BeginDemotion(lastSnapshot time.Time) {
 func (v *Volume) EndDemotion(sentAll bool) {
 	v.AwaitsDemotion = false
 	v.SnapshotTime = time.Time{}
-	v.Diverged = v.Replica && !sentAll
-	if v.Replica && v.Incarnation == 0 {
+	v.Diverged = v.Copy && !sentAll
+	if v.Copy && v.Incarnation == 0 {
 		v.Incarnation = int64(v.Stamp.Major) // so that the copy can be deleted, though orch did not create the volume
 	}
 }
 
-// BecomeReplica turns a new record or a former primary into a copy.
-func (v *Volume) BecomeReplica() {
-	v.Replica = true
+// BecomeCopy turns a new record or a former primary into a copy.
+func (v *Volume) BecomeCopy() {
+	v.Copy = true
 	v.Priority = PriorityGivenUp
 	v.Unused = true
 	v.MayBeEmpty = false
@@ -181,15 +181,15 @@ func (v *Volume) BecomeReplica() {
 	v.Quorum = nil
 }
 
-// AdoptReplica marks a new record as describing a copy that a former cluster left on the engine.
-func (v *Volume) AdoptReplica() {
-	v.Replica = true
+// AdoptCopy marks a new record as describing a copy that a former cluster left on the engine.
+func (v *Volume) AdoptCopy() {
+	v.Copy = true
 	v.Priority = PriorityGivenUp
 }
 
-// UndoReplica turns a copy back into the ordinary volume whose data it still has. Tasks still may not start on it.
-func (v *Volume) UndoReplica() {
-	v.Replica = false
+// UndoCopy turns a copy back into the ordinary volume whose data it still has. Tasks still may not start on it.
+func (v *Volume) UndoCopy() {
+	v.Copy = false
 	v.Unused = false
 	v.ForReaders = false
 }

@@ -36,7 +36,7 @@ func WhyNoFailoverYet(w *world.World, job *record.Job, key record.SlotKey) *reas
 	}
 
 	for _, name := range job.Spec.BindingVolumes(key.Slot) {
-		if !anyReplica(w.Volumes(name)) {
+		if !anyCopy(w.Volumes(name)) {
 			continue
 		}
 		primary := w.PrimaryOf(name)
@@ -65,7 +65,7 @@ func describeFailover(w *world.World, key record.SlotKey, name string, quorum *r
 		return why
 	}
 
-	isUsable := func(volume *record.Volume) bool { return isUsableReplica(w, volume) }
+	isUsable := func(volume *record.Volume) bool { return isUsableCopy(w, volume) }
 	if !slices.ContainsFunc(w.Volumes(name), isUsable) {
 		return nil
 	}
@@ -101,9 +101,9 @@ func whyTooFewVoters(w *world.World, quorum *record.Quorum) *reason.Reason {
 	return nil
 }
 
-// isUsableReplica reports whether the volume is an undamaged copy on a node that is up. The volume may be nil.
-func isUsableReplica(w *world.World, volume *record.Volume) bool {
-	return volume.IsReplica() && !volume.Damaged && w.IsReachable(volume)
+// isUsableCopy reports whether the volume is an undamaged copy on a node that is up. The volume may be nil.
+func isUsableCopy(w *world.World, volume *record.Volume) bool {
+	return volume.IsCopy() && !volume.Damaged && w.IsReachable(volume)
 }
 
 // whyNoCopyNodeAccepts explains why a task cannot fail over to any node with a usable copy of the named volume. The reason
@@ -111,7 +111,7 @@ func isUsableReplica(w *world.World, volume *record.Volume) bool {
 func whyNoCopyNodeAccepts(w *world.World, key record.SlotKey, name string) *reason.Reason {
 	var lastReason *reason.Reason
 	for _, volume := range w.Volumes(name) {
-		if !isUsableReplica(w, volume) {
+		if !isUsableCopy(w, volume) {
 			continue
 		}
 
@@ -120,20 +120,20 @@ func whyNoCopyNodeAccepts(w *world.World, key record.SlotKey, name string) *reas
 		if refusal == nil {
 			return nil
 		}
-		lastReason = reason.New(reason.ReplicaRefuses, w.NameOf(node.ID), refusal)
+		lastReason = reason.New(reason.CopyRefuses, w.NameOf(node.ID), refusal)
 	}
 	return lastReason
 }
 
 // whyNodeRefuses returns a reason if the node with the given volume copy refuses to run the slot, or nil.
-func whyNodeRefuses(w *world.World, node *world.Node, key record.SlotKey, replica *record.Volume) *reason.Reason {
+func whyNodeRefuses(w *world.World, node *world.Node, key record.SlotKey, volumeCopy *record.Volume) *reason.Reason {
 	if node.IsEvacuating() {
-		return reason.New(reason.ReplicaDrains, w.NameOf(node.ID))
+		return reason.New(reason.CopyDrains, w.NameOf(node.ID))
 	}
 
 	// The node records its refusal of the whole volume group, unless it cannot even read the job.
 	if why := w.WhyNodeTooOld(node, key); why != nil {
 		return why
 	}
-	return reason.FromText(replica.FailoverRefusal)
+	return reason.FromText(volumeCopy.FailoverRefusal)
 }

@@ -144,7 +144,7 @@ func whyDataUnavailable(w *world.World, job *record.Job, key record.SlotKey) *re
 	if why := w.WhyNoSecret(job); why != nil {
 		return why
 	}
-	if why := policy.Replicas(w).WhyNoReplica(job, key); why != nil {
+	if why := policy.Copies(w).WhyNoCopy(job, key); why != nil {
 		return why
 	}
 
@@ -186,7 +186,7 @@ func describeUnavailableDataNodes(w *world.World, job *record.Job, key record.Sl
 	if holders.Why.Is(reason.OnlyLeftover) {
 		return holders.Why
 	}
-	if holders.Why.Is(reason.OnlyReplicas) {
+	if holders.Why.Is(reason.OnlyCopies) {
 		if advice := adviseUsingCopy(w, job, key); advice != nil {
 			return reason.Combine(holders.Why, advice)
 		}
@@ -241,7 +241,7 @@ func adviseMove(w *world.World, job *record.Job, key record.SlotKey, holders *wo
 // It returns nil if there is no copy.
 func adviseUsingCopy(w *world.World, job *record.Job, key record.SlotKey) *reason.Reason {
 	recovery := policy.Recovery(w)
-	advice := recovery.AdviseReplica(key)
+	advice := recovery.AdviseCopy(key)
 	if advice == nil {
 		return nil
 	}
@@ -285,7 +285,7 @@ func warnMayStillRun(w *world.World, job *record.Job, key record.SlotKey) *reaso
 		if w.IsReachable(primary) {
 			continue
 		}
-		if job.Spec.Copies == 0 && w.ReplicasOf(key) == nil {
+		if job.Spec.Copies == 0 && w.CopiesOf(key) == nil {
 			continue // the data is not replicated
 		}
 

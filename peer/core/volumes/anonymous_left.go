@@ -79,16 +79,16 @@ func appendStranded(list []record.StrandedVolume, entry record.StrandedVolume) [
 
 // FindMissingAnonymous lists the recorded anonymous volumes of a starting task that have vanished from this node, as a
 // step of the caller's flow. The engine would silently create them again.
-func (m *Manager) FindMissingAnonymous(f *flow.Flow, job *record.Job, key record.SlotKey) []string {
-	if recorded := m.index.Anonymous[key.PinKey()]; !recorded.Exists() || recorded.Engine != m.engine {
+func (p *Planner) FindMissingAnonymous(f *flow.Flow, job *record.Job, key record.SlotKey) []string {
+	if recorded := p.index.Anonymous[key.PinKey()]; !recorded.Exists() || recorded.Engine != p.engine {
 		return nil
 	}
-	set := m.host.World(f.Now).MountedAnonymous(job, key)
+	set := p.host.World(f.Now).MountedAnonymous(job, key)
 	if set == nil {
 		return nil
 	}
 
-	named := m.ExpectedVolumes(key.Job, []int{key.Slot})
+	named := p.ExpectedVolumes(key.Job, []int{key.Slot})
 	find := &effect.FindVolumes{Driver: job.Spec.Driver, Names: named}
 	for _, volume := range set.Volumes {
 		// The driver also reports a volume as lost if Docker has named it, and the node does not allow host mounts.
@@ -106,12 +106,12 @@ func (m *Manager) FindMissingAnonymous(f *flow.Flow, job *record.Job, key record
 }
 
 // NoteMissingAnonymous records that a task is about to start without the named anonymous volumes.
-func (m *Manager) NoteMissingAnonymous(key record.SlotKey, names []string, now time.Time) {
-	set := m.index.Anonymous[key.PinKey()]
-	if len(names) == 0 || !set.Exists() || set.Engine != m.engine {
+func (p *Planner) NoteMissingAnonymous(key record.SlotKey, names []string, now time.Time) {
+	set := p.index.Anonymous[key.PinKey()]
+	if len(names) == 0 || !set.Exists() || set.Engine != p.engine {
 		return
 	}
-	m.putStranded(set, withMissing(set.Stranded, set, names, now), now)
+	p.putStranded(set, withMissing(set.Stranded, set, names, now), now)
 }
 
 // withMissing adds the named volumes of the set to a list of stranded volumes, as vanished.
@@ -131,8 +131,8 @@ func withMissing(list []record.StrandedVolume, set *record.AnonymousSet, names [
 }
 
 // ConfirmStranded records that this node has found a stranded volume. From then on, its alert depends on the node's reports.
-func (m *Manager) ConfirmStranded(found policy.Stranded, now time.Time) {
-	set := m.index.Anonymous[found.Slot.PinKey()]
+func (p *Planner) ConfirmStranded(found policy.Stranded, now time.Time) {
+	set := p.index.Anonymous[found.Slot.PinKey()]
 	if !set.Exists() {
 		return
 	}
@@ -141,47 +141,47 @@ func (m *Manager) ConfirmStranded(found policy.Stranded, now time.Time) {
 	if i := slices.Index(list, found.StrandedVolume); i >= 0 {
 		list[i].Presence = record.PresenceConfirmed
 	}
-	m.putStranded(set, list, now)
+	p.putStranded(set, list, now)
 }
 
 // putStranded replaces the stranded volumes of a slot's record, if they differ.
-func (m *Manager) putStranded(set *record.AnonymousSet, list []record.StrandedVolume, now time.Time) {
+func (p *Planner) putStranded(set *record.AnonymousSet, list []record.StrandedVolume, now time.Time) {
 	if slices.Equal(list, set.Stranded) {
 		return
 	}
 
 	next := *set
 	next.Stranded = list
-	next.Stamp = m.writer.NextStamp(set.Stamp)
-	m.host.Put(next.Record, now)
+	next.Stamp = p.writer.NextStamp(set.Stamp)
+	p.host.Put(next.Record, now)
 }
 
 // recordLosingInstance records the volumes of a local container as stranded if it ran while another
 // node had the same slot, and that node has kept the slot. Both nodes have then written the slot's
 // [record.AnonymousSet], and the winner may never have seen this node's version.
-func (m *Manager) recordLosingInstance(container action.Container, now time.Time) {
+func (p *Planner) recordLosingInstance(container action.Container, now time.Time) {
 	key := container.Key()
-	task := m.index.Slot(key)
-	if task == nil || task.Owner() == m.self {
+	task := p.index.Slot(key)
+	if task == nil || task.Owner() == p.self {
 		return
 	}
 
 	// Epochs show no overlap if the other side has also moved the task.
-	if container.Labels.Epoch < task.OwnedSince() && m.unsentContainers[key.PinKey()] != container.ID {
+	if container.Labels.Epoch < task.OwnedSince() && p.unsentContainers[key.PinKey()] != container.ID {
 		return
 	}
 	if container.StartedAt.IsZero() {
 		return
 	}
 
-	job := m.index.Job(key.Job)
-	set := m.index.Anonymous[key.PinKey()]
-	if job == nil || !set.Exists() || set.Node == m.self || set.Incarnation != key.Incarnation {
+	job := p.index.Job(key.Job)
+	set := p.index.Anonymous[key.PinKey()]
+	if job == nil || !set.Exists() || set.Node == p.self || set.Incarnation != key.Incarnation {
 		return
 	}
 
-	lost := &record.AnonymousSet{Node: m.self, Engine: m.engine, Incarnation: key.Incarnation}
-	lost.Volumes = m.mountedBy(&container.Container, &job.Spec)
+	lost := &record.AnonymousSet{Node: p.self, Engine: p.engine, Incarnation: key.Incarnation}
+	lost.Volumes = p.mountedBy(&container.Container, &job.Spec)
 	added := newlyStranded(lost, set, now)
 
 	// A full list stays as it is, because two nodes could otherwise evict each other's entries forever.
@@ -189,7 +189,7 @@ func (m *Manager) recordLosingInstance(container action.Container, now time.Time
 		return
 	}
 
-	m.putStranded(set, slices.Concat(set.Stranded, added), now)
+	p.putStranded(set, slices.Concat(set.Stranded, added), now)
 }
 
 // newlyStranded lists the volumes of a losing instance that the winner's record neither uses nor lists.

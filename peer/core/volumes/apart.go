@@ -21,7 +21,7 @@ func whyMoveNotApart(w *world.World, move action.Migrate, node api.NodeID) *reas
 		return nil
 	}
 
-	hasCopies := w.Index.HasReplicas(move.VolumeGroup, w.Node(node).Engine())
+	hasCopies := w.Index.HasCopies(move.VolumeGroup, w.Node(node).Engine())
 	for _, key := range move.Slots {
 		job := w.Job(key.Job)
 		if pin := w.ActivePin(job, key); pin != nil && pin.Node == node {

@@ -14,15 +14,15 @@ import (
 
 // CompareWithCopies lists the task's volumes on this node that are older than a copy, with the reason for which the task should wait.
 // It is a step of the caller's flow. A copy that does not answer counts as it did last time, so it delays no ordinary start.
-func (m *Manager) CompareWithCopies(f *flow.Flow, spec *api.Job, key record.SlotKey) (outdated []string, why *reason.Reason) {
+func (p *Planner) CompareWithCopies(f *flow.Flow, spec *api.Job, key record.SlotKey) (outdated []string, why *reason.Reason) {
 	for _, name := range spec.BindingVolumes(key.Slot) {
-		if !m.isLocal(m.primaryOf(name)) {
+		if !p.isLocal(p.primaryOf(name)) {
 			continue
 		}
 
-		w := m.host.World(f.Now)
+		w := p.host.World(f.Now)
 		compare := &effect.CompareCopies{Volume: name}
-		for _, node := range ReplicaNodes(w, []string{name}) {
+		for _, node := range CopyNodes(w, []string{name}) {
 			if w.Node(node).Up() {
 				compare.At = append(compare.At, node)
 			}
@@ -31,26 +31,26 @@ func (m *Manager) CompareWithCopies(f *flow.Flow, spec *api.Job, key record.Slot
 			_ = f.Do(compare) // after an error, there are no answers
 		}
 
-		w = m.host.World(f.Now)
+		w = p.host.World(f.Now)
 		for node, isNewer := range compare.IsNewer {
-			m.noteNewerCopy([]string{name}, w.Node(node).Engine(), isNewer)
+			p.noteNewerCopy([]string{name}, w.Node(node).Engine(), isNewer)
 		}
-		if newer := m.nodesWithNewerCopies(record.VolumeGroup{Volumes: []string{name}}, f.Now); len(newer) > 0 {
+		if newer := p.nodesWithNewerCopies(record.VolumeGroup{Volumes: []string{name}}, f.Now); len(newer) > 0 {
 			outdated = append(outdated, name)
-			why = reason.New(reason.VolumeBehind, w.NameOf(newer[0]), name, m.name, key)
+			why = reason.New(reason.VolumeBehind, w.NameOf(newer[0]), name, p.name, key)
 		}
 	}
 	return outdated, why
 }
 
-// OutrankCopies records that a user has chosen this node's data over newer copies, as [Manager.KeepPrimary] does.
-func (m *Manager) OutrankCopies(names []string, now time.Time) {
+// OutrankCopies records that a user has chosen this node's data over newer copies, as [Planner.KeepPrimary] does.
+func (p *Planner) OutrankCopies(names []string, now time.Time) {
 	for _, name := range names {
-		if primary := m.primaryOf(name); m.isLocal(primary) {
+		if primary := p.primaryOf(name); p.isLocal(primary) {
 			next := *primary
 			next.Outrank(primary)
-			next.Stamp = m.writer.NextStamp(primary.Stamp)
-			m.host.Put(next.Record, now)
+			next.Stamp = p.writer.NextStamp(primary.Stamp)
+			p.host.Put(next.Record, now)
 		}
 	}
 }

@@ -30,12 +30,12 @@ type ToMake struct {
 // VolumesToCreate lists the named volumes that may have to be created before a task starts. It returns an
 // [action.ElsewhereError] if a volume's data is on another node. The epoch is the number of the task's assignment, and
 // the list is empty if the task has been reassigned since.
-func (m *Manager) VolumesToCreate(key record.SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
-	task := m.index.Slot(key)
-	if task == nil || task.Owner() != m.self || task.Epoch() != epoch {
+func (p *Planner) VolumesToCreate(key record.SlotKey, epoch uint64, now time.Time) ([]ToMake, error) {
+	task := p.index.Slot(key)
+	if task == nil || task.Owner() != p.self || task.Epoch() != epoch {
 		return nil, nil
 	}
-	job := m.index.Job(key.Job)
+	job := p.index.Job(key.Job)
 	if job == nil || job.Incarnation() != key.Incarnation {
 		return nil, nil
 	}
@@ -46,49 +46,49 @@ func (m *Manager) VolumesToCreate(key record.SlotKey, epoch uint64, now time.Tim
 
 	// Leave out the anonymous volumes that get a different name.
 	if len(version.Spec.AnonymousVolumes()) > 0 {
-		w := m.host.World(now)
+		w := p.host.World(now)
 		anonymous := policy.Anonymous(w).Mounts(&version, key)
 		version.Spec.Volumes = policy.MountsByName(&version.Spec, anonymous)
 	}
-	return m.volumesFor(&version.Spec, key.Slot, now)
+	return p.volumesFor(&version.Spec, key.Slot, now)
 }
 
 // volumesFor lists the named volumes that may have to be created on this node's engine for one slot of a job. It returns an
 // [action.ElsewhereError] if a volume's primary is on another engine.
-func (m *Manager) volumesFor(spec *api.Job, slot int, now time.Time) ([]ToMake, error) {
+func (p *Planner) volumesFor(spec *api.Job, slot int, now time.Time) ([]ToMake, error) {
 	binding := spec.BindingVolumes(slot)
 
 	var requests []ToMake
 	for _, mount := range spec.NamedVolumes(slot) {
 		name := mount.Source
-		if m.engine == "" {
+		if p.engine == "" {
 			return nil, fmt.Errorf("volume %s: Docker has not responded yet", name)
 		}
 
-		primary := m.bindingPrimary(name, binding)
-		if primary != nil && !m.isLocal(primary) {
-			return nil, action.ElsewhereError{Why: m.host.World(now).DescribeVolume(primary)}
+		primary := p.bindingPrimary(name, binding)
+		if primary != nil && !p.isLocal(primary) {
+			return nil, action.ElsewhereError{Why: p.host.World(now).DescribeVolume(primary)}
 		}
 		hasData := primary != nil && !primary.MayBeEmpty
 		if hasData && primary.Driver != "" {
 			continue // the volume exists and is fully recorded
 		}
 
-		request := m.creationRequest(spec, mount, now)
+		request := p.creationRequest(spec, mount, now)
 		request.Unbound = !slices.Contains(binding, name)
 
 		// Creating a volume that should already exist would start this task or another without its data.
-		guardsOthers := request.Unbound && m.isNeededPrimary(name)
-		request.MustExist = hasData || guardsOthers || m.mustExistOnNetwork(spec, mount)
+		guardsOthers := request.Unbound && p.isNeededPrimary(name)
+		request.MustExist = hasData || guardsOthers || p.mustExistOnNetwork(spec, mount)
 
 		// A recorded volume that may be empty is one that a user has asked for, as with a move.
-		isUnchosen := request.Unbound || len(m.index.Volumes[name]) == 0
+		isUnchosen := request.Unbound || len(p.index.Volumes[name]) == 0
 		request.Supplied = policy.IsSupplied(mount) && isUnchosen && !request.Scratch
 
 		// A copy can be neither updated nor promoted while a task writes to its volume.
 		isUnboundWriter := request.Unbound && !request.ReadOnlyUse
-		if isUnboundWriter && m.OwnRecord(name).IsReplica() {
-			return nil, action.ElsewhereError{Why: reason.New(reason.WritesToReplica, name)}
+		if isUnboundWriter && p.OwnRecord(name).IsCopy() {
+			return nil, action.ElsewhereError{Why: reason.New(reason.WritesToCopy, name)}
 		}
 		requests = append(requests, request)
 	}
@@ -96,27 +96,27 @@ func (m *Manager) volumesFor(spec *api.Job, slot int, now time.Time) ([]ToMake, 
 }
 
 // bindingPrimary returns the named volume's primary if the volume is among those that bind a task to a node, or nil.
-func (m *Manager) bindingPrimary(name string, binding []string) *record.Volume {
+func (p *Planner) bindingPrimary(name string, binding []string) *record.Volume {
 	if !slices.Contains(binding, name) {
 		return nil
 	}
-	return m.primaryOf(name)
+	return p.primaryOf(name)
 }
 
 // isNeededPrimary reports whether this node is the volume's primary, and tasks or copies depend on
 // its data. If the volume has vanished, an empty one in its place would hide the loss from them.
-func (m *Manager) isNeededPrimary(name string) bool {
-	primary := m.primaryOf(name)
-	if !m.isLocal(primary) || primary.MayBeEmpty {
+func (p *Planner) isNeededPrimary(name string) bool {
+	primary := p.primaryOf(name)
+	if !p.isLocal(primary) || primary.MayBeEmpty {
 		return false
 	}
-	return len(m.index.SlotsMounting(name)) > 0 || slices.Contains(m.index.ReplicatedVolumes(), name)
+	return len(p.index.SlotsMounting(name)) > 0 || slices.Contains(p.index.ReplicatedVolumes(), name)
 }
 
 // mustExistOnNetwork reports whether the volume is recorded as network storage, and the mount itself
 // specifies neither network nor local storage.
-func (m *Manager) mustExistOnNetwork(spec *api.Job, mount api.Volume) bool {
-	records := m.index.Volumes[mount.Source]
+func (p *Planner) mustExistOnNetwork(spec *api.Job, mount api.Volume) bool {
+	records := p.index.Volumes[mount.Source]
 	if len(records) == 0 || !records[0].OnNetworkStorage {
 		return false
 	}
@@ -124,18 +124,18 @@ func (m *Manager) mustExistOnNetwork(spec *api.Job, mount api.Volume) bool {
 }
 
 // creationRequest returns the request to create a job's volume on this node. The caller sets Unbound, MustExist and Supplied.
-func (m *Manager) creationRequest(spec *api.Job, mount api.Volume, now time.Time) ToMake {
-	key := record.VolumeKey{Name: mount.Source, Engine: m.engine}
+func (p *Planner) creationRequest(spec *api.Job, mount api.Volume, now time.Time) ToMake {
+	key := record.VolumeKey{Name: mount.Source, Engine: p.engine}
 	request := ToMake{
 		Volume:      mount,
 		Project:     spec.Project(),
 		Origin:      originFor(spec, mount),
-		Incarnation: m.index.NextVolumeIncarnation(key, now),
+		Incarnation: p.index.NextVolumeIncarnation(key, now),
 		Scratch:     spec.IsScratchVolume(mount.Source),
 		ReadOnlyUse: !spec.WritesVolume(mount.Source),
 	}
 
-	existing := m.index.Volume(key)
+	existing := p.index.Volume(key)
 	if existing == nil {
 		return request
 	}
@@ -143,7 +143,7 @@ func (m *Manager) creationRequest(spec *api.Job, mount api.Volume, now time.Time
 		request.Incarnation = int64(existing.Stamp.Major) // keep the recorded creation time as the ID
 		return request
 	}
-	if m.index.JobMissedByRemoval(existing) != nil {
+	if p.index.JobMissedByRemoval(existing) != nil {
 		return request // a job still uses the volume, so RestoreRemoved is about to undo the removal
 	}
 
@@ -153,16 +153,16 @@ func (m *Manager) creationRequest(spec *api.Job, mount api.Volume, now time.Time
 }
 
 // ExpectedVolumes lists the named volumes that the given tasks of a job expect to find on this node.
-func (m *Manager) ExpectedVolumes(jobName string, slots []int) (names []string) {
-	job := m.index.Job(jobName)
-	if job == nil || m.engine == "" {
+func (p *Planner) ExpectedVolumes(jobName string, slots []int) (names []string) {
+	job := p.index.Job(jobName)
+	if job == nil || p.engine == "" {
 		return nil
 	}
 
 	for _, slot := range slots {
 		for _, name := range job.Spec.BindingVolumes(slot) {
-			primary := m.primaryOf(name)
-			if m.isLocal(primary) && !primary.MayBeEmpty {
+			primary := p.primaryOf(name)
+			if p.isLocal(primary) && !primary.MayBeEmpty {
 				names = appendUnique(names, name)
 			}
 		}
@@ -172,10 +172,10 @@ func (m *Manager) ExpectedVolumes(jobName string, slots []int) (names []string) 
 
 // NewVolumes lists the named volumes that the auctioned slots depend on and that have no record in the table. An engine may still have such
 // a volume from before the cluster was created.
-func (m *Manager) NewVolumes(call bidding.Call) (names []string) {
+func (p *Planner) NewVolumes(call bidding.Call) (names []string) {
 	for _, slot := range call.Slots {
 		for _, name := range call.Job.BindingVolumes(slot) {
-			if len(m.index.Volumes[name]) == 0 {
+			if len(p.index.Volumes[name]) == 0 {
 				names = appendUnique(names, name)
 			}
 		}

@@ -42,7 +42,7 @@ func (f *volumeFlow) makeVolumes(driver string, job *record.Job, key record.Slot
 		return err
 	}
 
-	records := f.m.RecordVolumes(created)
+	records := f.p.RecordVolumes(created)
 	if len(records) == 0 {
 		return nil
 	}
@@ -53,7 +53,7 @@ func (f *volumeFlow) makeVolumes(driver string, job *record.Job, key record.Slot
 	// Another node may have created one of the volumes at the same time, which listNeeded reports as an ElsewhereError.
 	_, listErr := listNeeded()
 	if errors.As(listErr, new(action.ElsewhereError)) {
-		withdrawals := f.m.WithdrawVolumes(key, created)
+		withdrawals := f.p.WithdrawVolumes(key, created)
 		if _, err := f.StoreVolumes(withdrawals...); err != nil {
 			return err
 		}
@@ -71,7 +71,7 @@ func (f *volumeFlow) makeOnEngine(driver string, job *record.Job, requests []ToM
 		}
 
 		created := CreatedVolume{ToMake: request, Volume: volume}
-		if err := checkMountPermission(f.m.index, job, created, f.m.engine); err != nil {
+		if err := checkMountPermission(f.p.index, job, created, f.p.engine); err != nil {
 			return nil, err
 		}
 		all = append(all, created)
@@ -82,8 +82,8 @@ func (f *volumeFlow) makeOnEngine(driver string, job *record.Job, requests []ToM
 // MakeVolumes creates and records the named volumes for the task with the given slot and epoch, as a step of the caller's flow. The job's
 // creator must be permitted to use the volumes; a nil job skips that check. It returns an [action.ElsewhereError] if another node is the
 // primary of one of the volumes.
-func (m *Manager) MakeVolumes(f *flow.Flow, driver string, job *record.Job, key record.SlotKey, epoch uint64) error {
-	return (&volumeFlow{f, m}).makeVolumes(driver, job, key, func() ([]ToMake, error) { return m.VolumesToCreate(key, epoch, f.Now) })
+func (p *Planner) MakeVolumes(f *flow.Flow, driver string, job *record.Job, key record.SlotKey, epoch uint64) error {
+	return (&volumeFlow{f, p}).makeVolumes(driver, job, key, func() ([]ToMake, error) { return p.VolumesToCreate(key, epoch, f.Now) })
 }
 
 // makeVolume creates one volume on the engine. If a removed volume with the same name is still there, it is deleted first.
@@ -104,7 +104,7 @@ func (f *volumeFlow) makeVolume(driver string, request ToMake) (runtime.Volume, 
 
 		if len(find.Lost) > 0 {
 			// Creating a lost primary by hand would hide the loss from its tasks and copies.
-			if f.m.isLocal(f.m.primaryOf(request.Source)) {
+			if f.p.isLocal(f.p.primaryOf(request.Source)) {
 				return runtime.Volume{}, reason.New(reason.PrimaryMissing).Err()
 			}
 			if request.MustExist {
@@ -122,11 +122,11 @@ func (f *volumeFlow) makeVolume(driver string, request ToMake) (runtime.Volume, 
 // CreateVolume returns a flow that creates a named volume on this node before any task needs it, or records a volume that the engine
 // already has. Tasks that mount the volume will then run here. The Compose project may be "". The flow passes its result to done, which is
 // an [action.ElsewhereError] if another node has a volume with that name.
-func (m *Manager) CreateVolume(driver string, volume api.Volume, project string, done func(error)) *flow.Flow {
-	return m.flow(func(f *volumeFlow) { done(f.createVolume(driver, volume, project)) })
+func (p *Planner) CreateVolume(driver string, volume api.Volume, project string, done func(error)) *flow.Flow {
+	return p.flow(func(f *volumeFlow) { done(f.createVolume(driver, volume, project)) })
 }
 
-// createVolume implements [Manager.CreateVolume]. It creates the volume as if for a job with that single mount, and marks it as used.
+// createVolume implements [Planner.CreateVolume]. It creates the volume as if for a job with that single mount, and marks it as used.
 func (f *volumeFlow) createVolume(driver string, mount api.Volume, project string) error {
 	const onlySlot = 0
 	spec := &api.Job{
@@ -134,12 +134,12 @@ func (f *volumeFlow) createVolume(driver string, mount api.Volume, project strin
 		Replicas: 1,
 		Labels:   map[string]string{api.LabelProject: project},
 	}
-	listNeeded := func() ([]ToMake, error) { return f.m.volumesFor(spec, onlySlot, f.Now) }
+	listNeeded := func() ([]ToMake, error) { return f.p.volumesFor(spec, onlySlot, f.Now) }
 	if err := f.makeVolumes(driver, nil, record.SlotKey{}, listNeeded); err != nil {
 		return err
 	}
 
-	created := f.m.OwnRecord(mount.Source)
+	created := f.p.OwnRecord(mount.Source)
 	if created == nil || !created.Unused {
 		return nil
 	}
@@ -147,7 +147,7 @@ func (f *volumeFlow) createVolume(driver string, mount api.Volume, project strin
 	// An unused volume would be removed if its first task failed to start.
 	next := *created
 	next.MarkUsed()
-	next.Stamp = f.m.writer.NextStamp(created.Stamp)
+	next.Stamp = f.p.writer.NextStamp(created.Stamp)
 	_, err := f.StoreVolumes(&next)
 	return err
 }

@@ -21,17 +21,17 @@ func (c CreatedVolume) isNew() bool { return c.Made == c.Incarnation }
 
 // RecordVolumes returns the new or changed records for volumes that this node's engine has just created or found. The caller must
 // store them durably before the task starts.
-func (m *Manager) RecordVolumes(volumes []CreatedVolume) (records []*record.Volume) {
+func (p *Planner) RecordVolumes(volumes []CreatedVolume) (records []*record.Volume) {
 	for _, created := range volumes {
-		old := m.OwnRecord(created.Source)
-		if old.Exists() && m.shouldKeepRecord(old, created) {
+		old := p.OwnRecord(created.Source)
+		if old.Exists() && p.shouldKeepRecord(old, created) {
 			continue
 		}
 
-		next := m.newVolumeRecord(created)
+		next := p.newVolumeRecord(created)
 		if old.Exists() {
 			next.TakeOverFrom(old)
-			next.Stamp = m.writer.NextStamp(old.Stamp)
+			next.Stamp = p.writer.NextStamp(old.Stamp)
 		} else if created.isNew() {
 			next.MarkUnused()
 			next.Scratch = created.Scratch
@@ -43,16 +43,16 @@ func (m *Manager) RecordVolumes(volumes []CreatedVolume) (records []*record.Volu
 }
 
 // newVolumeRecord returns a fresh record for a volume on this node's engine.
-func (m *Manager) newVolumeRecord(created CreatedVolume) *record.Volume {
+func (p *Planner) newVolumeRecord(created CreatedVolume) *record.Volume {
 	volume := &record.Volume{
-		Node:             m.self,
-		NodeName:         m.name,
+		Node:             p.self,
+		NodeName:         p.name,
 		OnNetworkStorage: created.Shared,
 		Incarnation:      created.Made,
-		Key:              record.VolumeKey{Name: created.Source, Engine: m.engine},
+		Key:              record.VolumeKey{Name: created.Source, Engine: p.engine},
 		Driver:           cmp.Or(created.Driver, "local"),
 		Options:          created.Options,
-		Stamp:            m.writer.FirstStamp(uint64(created.Incarnation)),
+		Stamp:            p.writer.FirstStamp(uint64(created.Incarnation)),
 	}
 
 	// Docker reports no options for a plugin's volume that was created from another machine. Use the requested ones.
@@ -60,16 +60,16 @@ func (m *Manager) newVolumeRecord(created CreatedVolume) *record.Volume {
 		volume.Options = created.ToMake.Options
 	}
 
-	m.setOwner(volume, created)
+	p.setOwner(volume, created)
 	return volume
 }
 
 // shouldKeepRecord reports whether the existing record of a local volume should stay unchanged when a task starts with
 // the volume.
-func (m *Manager) shouldKeepRecord(old *record.Volume, created CreatedVolume) bool {
+func (p *Planner) shouldKeepRecord(old *record.Volume, created CreatedVolume) bool {
 	// The task mounts the empty volume that is stored next to a copy. Recording that as a regular volume would take
 	// over the copy's files and end its snapshot history.
-	if created.Unbound && old.IsReplica() {
+	if created.Unbound && old.IsCopy() {
 		return true
 	}
 
@@ -91,10 +91,10 @@ func (m *Manager) shouldKeepRecord(old *record.Volume, created CreatedVolume) bo
 
 // WithdrawVolumes undoes the creation of a task's volumes if another node created one of them first. The local volumes
 // would otherwise tie the task to this node. It returns the records that remove them.
-func (m *Manager) WithdrawVolumes(key record.SlotKey, volumes []CreatedVolume) (records []*record.Volume) {
+func (p *Planner) WithdrawVolumes(key record.SlotKey, volumes []CreatedVolume) (records []*record.Volume) {
 	lostRace := slices.ContainsFunc(volumes, func(created CreatedVolume) bool {
-		primary := m.primaryOf(created.Source)
-		return primary != nil && !m.isLocal(primary)
+		primary := p.primaryOf(created.Source)
+		return primary != nil && !p.isLocal(primary)
 	})
 	if !lostRace {
 		return nil
@@ -104,14 +104,14 @@ func (m *Manager) WithdrawVolumes(key record.SlotKey, volumes []CreatedVolume) (
 		if !created.isNew() {
 			continue
 		}
-		local := m.OwnRecord(created.Source)
+		local := p.OwnRecord(created.Source)
 		if !local.Exists() || int64(local.Stamp.Major) != created.Incarnation {
 			continue // the record does not describe the volume that was just created
 		}
-		if m.index.IsMountedByOthers(key, local.Key) {
+		if p.index.IsMountedByOthers(key, local.Key) {
 			continue // another task may be using it
 		}
-		records = append(records, m.writer.RemoveUnrequested(local))
+		records = append(records, p.writer.RemoveUnrequested(local))
 	}
 	return records
 }

@@ -15,7 +15,7 @@ import (
 func settingsOf(w *world.World, group record.VolumeGroup) settings {
 	var strictest settings
 	for _, name := range group.Volumes {
-		demand, _ := policy.Replicas(w).DemandOf(name)
+		demand, _ := policy.Copies(w).DemandOf(name)
 		strictest = stricterSettings(strictest, settings{
 			count:    demand.Count,
 			interval: time.Duration(demand.Interval),
@@ -44,59 +44,59 @@ func stricterSettings(a, b settings) settings {
 // has not been removed yet.
 func isCopyCountLowered(w *world.World, volumes ...string) bool {
 	return slices.ContainsFunc(volumes, func(name string) bool {
-		_, lowered := policy.Replicas(w).DemandOf(name)
+		_, lowered := policy.Copies(w).DemandOf(name)
 		return lowered
 	})
 }
 
 // saveDemands saves the requested replication settings of each given volume whose primary is on this node. It does not wait for the next
 // round of replication, because the requesting job may be removed before then.
-func (m *Manager) saveDemands(w *world.World, volumes []string) {
+func (p *Planner) saveDemands(w *world.World, volumes []string) {
 	for _, name := range volumes {
-		if m.isReplicationSource(w, name) && !isCopyCountLowered(w, name) {
-			m.recordDemands(record.VolumeGroup{Volumes: []string{name}}, w.Now)
-			m.forgetUserRemovals(w, name)
+		if p.isReplicationSource(w, name) && !isCopyCountLowered(w, name) {
+			p.recordDemands(record.VolumeGroup{Volumes: []string{name}}, w.Now)
+			p.forgetUserRemovals(w, name)
 		}
 	}
 }
 
 // forgetUserRemovals clears the mark that a user removed copies of a volume, while a job still requests more copies
 // than exist. Otherwise those old removals would lower the number of copies as soon as the job is removed.
-func (m *Manager) forgetUserRemovals(w *world.World, name string) {
+func (p *Planner) forgetUserRemovals(w *world.World, name string) {
 	demand := w.PrimaryOf(name).CopyDemand
 	if demand == nil || demand.Job == "" {
 		return
 	}
-	if replicaCount(w, name) >= demand.Count {
+	if copyCount(w, name) >= demand.Count {
 		return
 	}
 
 	var deleted []*record.Volume
-	for key, volume := range m.index.VolumeRecords {
-		if key.Name == name && isReplicaDeletedByUser(volume) {
+	for key, volume := range p.index.VolumeRecords {
+		if key.Name == name && isCopyDeletedByUser(volume) {
 			deleted = append(deleted, volume)
 		}
 	}
 
 	slices.SortFunc(deleted, record.PrimaryFirst)
 	for _, volume := range deleted {
-		m.host.Put(m.writer.RemoveUnrequested(volume).Record, w.Now)
+		p.host.Put(p.writer.RemoveUnrequested(volume).Record, w.Now)
 	}
 }
 
-// isReplicaDeletedByUser reports whether the volume is a copy that a user removed and that its engine has deleted.
-func isReplicaDeletedByUser(volume *record.Volume) bool {
+// isCopyDeletedByUser reports whether the volume is a copy that a user removed and that its engine has deleted.
+func isCopyDeletedByUser(volume *record.Volume) bool {
 	removedByUser := volume.Removed && !volume.RemovalUnrequested
 	deletedFromEngine := volume.Incarnation == 0
-	return volume.Replica && removedByUser && deletedFromEngine
+	return volume.Copy && removedByUser && deletedFromEngine
 }
 
 // recordDemands saves the number of copies and the timing that jobs request in each volume's record, so that these
 // settings outlive the jobs.
-func (m *Manager) recordDemands(group record.VolumeGroup, now time.Time) {
-	m.updatePrimaries(group, now, func(volume *record.Volume) {
-		w := m.host.World(now)
-		demand, _ := policy.Replicas(w).DemandOf(volume.Key.Name)
+func (p *Planner) recordDemands(group record.VolumeGroup, now time.Time) {
+	p.updatePrimaries(group, now, func(volume *record.Volume) {
+		w := p.host.World(now)
+		demand, _ := policy.Copies(w).DemandOf(volume.Key.Name)
 
 		// Remember the group, so that its volumes keep sharing a snapshot after their jobs are removed.
 		if len(group.Slots) > 0 {
@@ -106,62 +106,62 @@ func (m *Manager) recordDemands(group record.VolumeGroup, now time.Time) {
 	})
 }
 
-// dropReplicas removes a volume group's surplus copies after a user has lowered their number, and then records the new settings. If the
+// dropCopies removes a volume group's surplus copies after a user has lowered their number, and then records the new settings. If the
 // number changes again in the meantime, both steps are left to the next round.
-func (f *volumeFlow) dropReplicas(state *replication) error {
-	m := f.m
-	if isCopyCountLowered(m.host.World(f.Now), state.Volumes...) {
-		surplus, safe := f.surplusReplicas(state)
+func (f *volumeFlow) dropCopies(state *replication) error {
+	p := f.p
+	if isCopyCountLowered(p.host.World(f.Now), state.Volumes...) {
+		surplus, safe := f.surplusCopies(state)
 		if !safe || f.wantedCountChanged(state) {
 			return nil
 		}
-		if err := f.removeReplicas(state, surplus); err != nil {
+		if err := f.removeCopies(state, surplus); err != nil {
 			return err
 		}
 	}
 
 	if !f.wantedCountChanged(state) {
-		m.recordDemands(state.VolumeGroup, f.Now)
+		p.recordDemands(state.VolumeGroup, f.Now)
 	}
 	return nil
 }
 
 // wantedCountChanged reports whether the wanted number of copies has changed since this round of replication began.
 func (f *volumeFlow) wantedCountChanged(state *replication) bool {
-	current := settingsOf(f.m.host.World(f.Now), state.VolumeGroup)
+	current := settingsOf(f.p.host.World(f.Now), state.VolumeGroup)
 	return current.count != state.count
 }
 
-// removeReplicas removes a volume group's copies from the given engines.
-func (f *volumeFlow) removeReplicas(state *replication, engines []string) error {
-	m := f.m
+// removeCopies removes a volume group's copies from the given engines.
+func (f *volumeFlow) removeCopies(state *replication, engines []string) error {
+	p := f.p
 	var removals []*record.Volume
 	for _, engine := range engines {
-		mayHaveUniqueData := slices.Contains(m.enginesWithNewerCopies(state.Volumes), engine) || state.snapshotTimes[engine].IsZero()
+		mayHaveUniqueData := slices.Contains(p.enginesWithNewerCopies(state.Volumes), engine) || state.snapshotTimes[engine].IsZero()
 		if mayHaveUniqueData {
 			// Unlike Remove, RemoveUnrequested saves the data in a separate volume.
-			removals = append(removals, m.forgetReplicas(state, engine, m.writer.RemoveUnrequested)...)
+			removals = append(removals, p.forgetCopies(state, engine, p.writer.RemoveUnrequested)...)
 		} else {
-			removals = append(removals, m.forgetReplicas(state, engine, m.writer.Remove)...)
+			removals = append(removals, p.forgetCopies(state, engine, p.writer.Remove)...)
 		}
 	}
-	return f.storeReplicas(state, removals)
+	return f.storeCopies(state, removals)
 }
 
-// surplusReplicas lists the engines whose copies exceed the wanted number. The second result reports whether it is safe to remove them,
+// surplusCopies lists the engines whose copies exceed the wanted number. The second result reports whether it is safe to remove them,
 // which requires that the remaining copies are up to date and intact.
-func (f *volumeFlow) surplusReplicas(state *replication) (surplus []string, safe bool) {
-	m := f.m
+func (f *volumeFlow) surplusCopies(state *replication) (surplus []string, safe bool) {
+	p := f.p
 	if state.count == 0 {
 		// All copies are surplus. Update them first, because only an update shows whether one has newer data.
-		if err := f.updateReplicas(state); err != nil {
+		if err := f.updateCopies(state); err != nil {
 			return nil, false
 		}
-		all, _ := m.replicaEngines(m.host.World(f.Now), state)
+		all, _ := p.copyEngines(p.host.World(f.Now), state)
 		return all, true
 	}
 
-	bestFirst, usableCount := m.replicaEngines(m.host.World(f.Now), state)
+	bestFirst, usableCount := p.copyEngines(p.host.World(f.Now), state)
 	if len(bestFirst) <= state.count {
 		return nil, true
 	}
@@ -172,18 +172,18 @@ func (f *volumeFlow) surplusReplicas(state *replication) (surplus []string, safe
 	if usableCount < state.count || state.snapshotTimes[worstKept].IsZero() {
 		return nil, false
 	}
-	if len(m.nodesWithNewerCopies(state.VolumeGroup, f.Now)) > 0 {
+	if len(p.nodesWithNewerCopies(state.VolumeGroup, f.Now)) > 0 {
 		return nil, false
 	}
 
-	return bestFirst[state.count:], f.replicasAreIntact(state, kept)
+	return bestFirst[state.count:], f.copiesAreIntact(state, kept)
 }
 
-// replicasAreIntact reports whether the copies of a volume group on the engines match their checksums.
-func (f *volumeFlow) replicasAreIntact(state *replication, engines []string) bool {
-	verify := effect.VerifyReplicas{Volumes: state.Volumes}
+// copiesAreIntact reports whether the copies of a volume group on the engines match their checksums.
+func (f *volumeFlow) copiesAreIntact(state *replication, engines []string) bool {
+	verify := effect.VerifyCopies{Volumes: state.Volumes}
 	for _, engine := range engines {
-		node := f.m.host.World(f.Now).NodeOfEngine(engine)
+		node := f.p.host.World(f.Now).NodeOfEngine(engine)
 		verify.On = append(verify.On, node.ID)
 	}
 	return f.Do(verify) == nil

@@ -21,18 +21,18 @@ import (
 
 // dueDemotions returns the actions that turn local volumes into copies after another node has taken them over. Volumes
 // that are replicated together share one action, which waits until no container writes to them.
-func (m *Manager) dueDemotions(w *world.World) (actions []action.Action) {
-	due := m.volumesToDemote(w)
+func (p *Planner) dueDemotions(w *world.World) (actions []action.Action) {
+	due := p.volumesToDemote(w)
 	for _, name := range due {
-		group := policy.Replicas(w).CopyGroupOf(name)
+		group := policy.Copies(w).CopyGroupOf(name)
 		dueInGroup := intersection(group.Volumes, due)
 		if name != dueInGroup[0] {
 			continue // handle each group once, under its first volume
 		}
-		if slices.ContainsFunc(dueInGroup, m.hasLocalWriter) {
+		if slices.ContainsFunc(dueInGroup, p.hasLocalWriter) {
 			continue
 		}
-		if m.missingDiskOf(group) != "" {
+		if p.missingDiskOf(group) != "" {
 			continue
 		}
 		actions = append(actions, action.Demote{Volumes: dueInGroup})
@@ -42,15 +42,15 @@ func (m *Manager) dueDemotions(w *world.World) (actions []action.Action) {
 
 // volumesToDemote lists the local volumes that should become copies now, because another node has taken them over. The
 // names are sorted.
-func (m *Manager) volumesToDemote(w *world.World) (names []string) {
-	for key, volume := range m.index.VolumeRecords {
-		if key.Engine != m.engine || !m.awaitsDemotion(key.Name) {
+func (p *Planner) volumesToDemote(w *world.World) (names []string) {
+	for key, volume := range p.index.VolumeRecords {
+		if key.Engine != p.engine || !p.awaitsDemotion(key.Name) {
 			continue
 		}
-		if w.NodeOfVolume(volume) != m.self {
+		if w.NodeOfVolume(volume) != p.self {
 			continue // another node on this engine manages the volume
 		}
-		if w.Now.Before(m.demoteAt[key.Name]) {
+		if w.Now.Before(p.demoteAt[key.Name]) {
 			continue
 		}
 		names = append(names, key.Name)
@@ -62,24 +62,24 @@ func (m *Manager) volumesToDemote(w *world.World) (names []string) {
 
 // awaitsDemotion reports whether the local volume is a former primary that still has to be converted into a copy, now that another node is
 // the primary.
-func (m *Manager) awaitsDemotion(name string) bool {
-	local := m.OwnRecord(name)
+func (p *Planner) awaitsDemotion(name string) bool {
+	local := p.OwnRecord(name)
 	if !local.Exists() || !local.AwaitsDemotion {
 		return false
 	}
 
-	primary := m.primaryOf(name)
+	primary := p.primaryOf(name)
 	return primary != nil && primary.Key != local.Key && !primary.TasksMovedAway()
 }
 
 // hasLocalWriter reports whether a container of this node may still write to a volume.
-func (m *Manager) hasLocalWriter(name string) bool {
-	for _, container := range m.host.Listing().Containers {
+func (p *Planner) hasLocalWriter(name string) bool {
+	for _, container := range p.host.Listing().Containers {
 		if container.State == runtime.Exited {
 			continue
 		}
 
-		job := m.index.Job(container.Labels.Job)
+		job := p.index.Job(container.Labels.Job)
 		if job == nil {
 			return true // assume that the container of an unknown job writes to the volume
 		}
@@ -92,40 +92,40 @@ func (m *Manager) hasLocalWriter(name string) bool {
 
 // demotionFlow returns the background operation that tries once to turn local volumes into copies, after another node
 // has taken them over.
-func (m *Manager) demotionFlow(a action.Demote) *flow.Flow {
-	return m.flow(func(f *volumeFlow) {
+func (p *Planner) demotionFlow(a action.Demote) *flow.Flow {
+	return p.flow(func(f *volumeFlow) {
 		// Prevent a second attempt while this one is running.
-		m.postponeDemotion(a.Volumes, f.Now.Add(inProgressPause))
+		p.postponeDemotion(a.Volumes, f.Now.Add(inProgressPause))
 
 		if err := f.demote(a.Volumes); err != nil {
-			m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
+			p.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
 				Warn("failed to turn the former primary into a copy, retrying")
 		}
-		m.postponeDemotion(a.Volumes, f.Now.Add(discardPause))
+		p.postponeDemotion(a.Volumes, f.Now.Add(discardPause))
 	})
 }
 
 // postponeDemotion sets the earliest time for the next attempt to demote the volumes.
-func (m *Manager) postponeDemotion(volumes []string, until time.Time) {
+func (p *Planner) postponeDemotion(volumes []string, until time.Time) {
 	for _, name := range volumes {
-		m.demoteAt[name] = until
+		p.demoteAt[name] = until
 	}
 }
 
 // demote turns local volumes into copies after another node has taken them over. If no copies are wanted, it leaves the
 // data alone and only updates the records.
 func (f *volumeFlow) demote(volumes []string) error {
-	m := f.m
-	w := m.host.World(f.Now)
+	p := f.p
+	w := p.host.World(f.Now)
 	for _, name := range volumes {
-		if !m.awaitsDemotion(name) {
+		if !p.awaitsDemotion(name) {
 			return errors.New("the volume was moved by another operation")
 		}
 	}
 
-	first := m.OwnRecord(volumes[0])
+	first := p.OwnRecord(volumes[0])
 	demotion := &effect.DemoteVolumes{Volumes: volumes, Left: first.LeftAt, Sent: first.SnapshotTime}
-	group := policy.Replicas(w).CopyGroupOf(volumes[0])
+	group := policy.Copies(w).CopyGroupOf(volumes[0])
 	if settingsOf(w, group).count > 0 {
 		if err := f.Do(demotion); err != nil {
 			return err
@@ -134,8 +134,8 @@ func (f *volumeFlow) demote(volumes []string) error {
 
 	var records []*record.Volume
 	for _, name := range volumes {
-		if m.awaitsDemotion(name) { // the table may have changed during the conversion
-			records = append(records, m.recordAfterDemotion(name, w.Node(m.self), demotion, f.Now))
+		if p.awaitsDemotion(name) { // the table may have changed during the conversion
+			records = append(records, p.recordAfterDemotion(name, w.Node(p.self), demotion, f.Now))
 		}
 	}
 
@@ -145,27 +145,27 @@ func (f *volumeFlow) demote(volumes []string) error {
 
 // recordAfterDemotion returns the updated record of a former primary after this node has tried to turn it into a copy.
 // Either way, the record no longer asks for that conversion.
-func (m *Manager) recordAfterDemotion(name string, self *world.Node, demotion *effect.DemoteVolumes, now time.Time) *record.Volume {
+func (p *Planner) recordAfterDemotion(name string, self *world.Node, demotion *effect.DemoteVolumes, now time.Time) *record.Volume {
 	allSent := !demotion.Sent.IsZero()
-	replica, _ := m.replicaRecord(name, self, now)
+	volumeCopy, _ := p.copyRecord(name, self, now)
 	if slices.Contains(demotion.Demoted, name) {
-		replica.EndDemotion(allSent)
-		return replica
+		volumeCopy.EndDemotion(allSent)
+		return volumeCopy
 	}
 
 	// The volume was not converted into a copy, so it keeps its role.
-	next := *m.index.Volume(replica.Key)
-	next.Stamp = replica.Stamp
+	next := *p.index.Volume(volumeCopy.Key)
+	next.Stamp = volumeCopy.Stamp
 	next.EndDemotion(allSent)
 	return &next
 }
 
 // AsideName returns an unused name, such as "pgdata.n1-20261222-120410", for a new volume that preserves data from the given volume. It is
 // used for diverged data that replication would overwrite, for example.
-func (m *Manager) AsideName(volume string, now time.Time) string {
+func (p *Planner) AsideName(volume string, now time.Time) string {
 	for timestamp := now; ; timestamp = timestamp.Add(time.Second) {
-		name := policy.AsideName(volume, m.name, timestamp)
-		if m.OwnRecord(name) == nil {
+		name := policy.AsideName(volume, p.name, timestamp)
+		if p.OwnRecord(name) == nil {
 			return name
 		}
 	}
@@ -173,23 +173,23 @@ func (m *Manager) AsideName(volume string, now time.Time) string {
 
 // RecordSetAside returns the record for a volume in which this node has saved data that would otherwise be overwritten.
 // The incarnation is the ID stored with that volume. The origin says where the data came from, and why it was saved.
-func (m *Manager) RecordSetAside(volume api.Volume, incarnation int64, origin record.Aside, now time.Time) ([]gossip.Record, error) {
-	key := record.VolumeKey{Name: volume.Source, Engine: m.engine}
+func (p *Planner) RecordSetAside(volume api.Volume, incarnation int64, origin record.Aside, now time.Time) ([]gossip.Record, error) {
+	key := record.VolumeKey{Name: volume.Source, Engine: p.engine}
 
 	var next record.Volume
-	if old := m.index.Volume(key); old.Exists() {
+	if old := p.index.Volume(key); old.Exists() {
 		next = *old
-		next.Stamp = m.writer.NextStamp(old.Stamp)
+		next.Stamp = p.writer.NextStamp(old.Stamp)
 	} else {
 		next = record.Volume{
-			Node:        m.self,
-			NodeName:    m.name,
+			Node:        p.self,
+			NodeName:    p.name,
 			Driver:      "local",
 			Options:     volume.Options,
 			Incarnation: incarnation,
 			Origin:      api.OriginManual,
 			Key:         key,
-			Stamp:       m.firstStamp(key, now),
+			Stamp:       p.firstStamp(key, now),
 		}
 	}
 
@@ -210,20 +210,20 @@ func OwnSetAsideVolumes(w *world.World) (out []*record.Volume) {
 
 // NoteFault records a persistent failure with a volume, such as a failing demotion, so that every node can report it.
 // An empty text clears the fault.
-func (m *Manager) NoteFault(volume, text string, now time.Time) {
-	local := m.OwnRecord(volume)
+func (p *Planner) NoteFault(volume, text string, now time.Time) {
+	local := p.OwnRecord(volume)
 	fault := reason.Cut(text, maxStatusText)
 	if !local.Exists() || local.Fault == fault {
 		return
 	}
 
-	ownsRecord := m.awaitsDemotion(volume) || m.holdsLeases(m.host.World(now), []string{volume})
+	ownsRecord := p.awaitsDemotion(volume) || p.holdsLeases(p.host.World(now), []string{volume})
 	if !ownsRecord {
 		return // other nodes may be writing the record
 	}
 
 	next := *local
 	next.Fault = fault
-	next.Stamp = m.writer.NextStamp(local.Stamp)
-	m.host.Put(next.Record, now)
+	next.Stamp = p.writer.NextStamp(local.Stamp)
+	p.host.Put(next.Record, now)
 }

@@ -1,11 +1,11 @@
 // Package volumes makes a node's decisions about volumes: it creates, migrates, replicates, promotes, demotes and deletes
-// them. It moves no bytes and does no I/O. At each tick [Manager.Reconcile] returns actions, and [Manager.Flow] turns each into a
+// them. It moves no bytes and does no I/O. At each tick [Planner.Reconcile] returns actions, and [Planner.Flow] turns each into a
 // flow, whose effects the node executes. The rest of the node is behind [Host].
 //
 // # Terms
 //
 // The table has one [record.Volume] for each volume on each container engine. The primary is the one that tasks write to; the term also
-// refers to its node. A copy (Replica in identifiers) is on another engine, and holds a snapshot of the primary. A volume's demand is its
+// refers to its node. A copy is on another engine, and holds a snapshot of the primary. A volume's demand is its
 // requested replication settings. A [record.VolumeGroup] is a set of slots and volumes that must stay on one node: it migrates, replicates
 // and fails over as a whole.
 //
@@ -50,8 +50,8 @@
 //
 // # Replication
 //
-// Once a job has requested copies, the volume keeps them even without jobs: see [policy.ReplicaRules.DemandOf] and demand.go.
-// [policy.ReplicaRules.CopyGroupOf] determines which volumes share a snapshot.
+// Once a job has requested copies, the volume keeps them even without jobs: see [policy.CopyRules.DemandOf] and demand.go.
+// [policy.CopyRules.CopyGroupOf] determines which volumes share a snapshot.
 //
 // The primary chooses the nodes for the copies, sends them snapshots periodically, and replaces copies whose nodes stay unreachable. The
 // table records which engines have copies, but records their age only while the primary is unreachable. See replicate.go,

@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	promotePause      = 2 * time.Second  // before a node tries again to promote its copy
-	inProgressPause   = time.Hour        // a pause that keeps a promotion or demotion from beginning again while it runs
-	duplicateDelay    = 15 * time.Second // before a node prepares for a failover; an agent that restarts is back by then
-	betterReplicaWait = 30 * time.Second // how long to wait for each node with a better copy that does not promote it
+	promotePause    = 2 * time.Second  // before a node tries again to promote its copy
+	inProgressPause = time.Hour        // a pause that keeps a promotion or demotion from beginning again while it runs
+	duplicateDelay  = 15 * time.Second // before a node prepares for a failover; an agent that restarts is back by then
+	betterCopyWait  = 30 * time.Second // how long to wait for each node with a better copy that does not promote it
 )
 
 // PromoteLimit is how long a node may take to turn its copies into plain volumes that tasks can mount.
@@ -37,34 +37,34 @@ type candidacy struct {
 
 // duePromotions starts failovers. It returns a Promote action for each group of volumes whose node is dead, if this
 // node has copies of them. Whether these copies are the newest is checked when the action runs.
-func (m *Manager) duePromotions(w *world.World) (actions []action.Action) {
-	if m.engine == "" || w.Node(m.self).IsEvacuating() || !w.IsCaughtUp() {
+func (p *Planner) duePromotions(w *world.World) (actions []action.Action) {
+	if p.engine == "" || w.Node(p.self).IsEvacuating() || !w.IsCaughtUp() {
 		return nil
 	}
 
 	seen := map[string]bool{}
-	for _, name := range m.replicasOfDeadPrimaries(w) {
+	for _, name := range p.copiesOfDeadPrimaries(w) {
 		if seen[name] {
 			continue
 		}
 
-		group := policy.Replicas(w).CopyGroupOf(name)
+		group := policy.Copies(w).CopyGroupOf(name)
 		for _, member := range group.Volumes {
 			seen[member] = true
 		}
 
-		isDue := !w.Now.Before(m.candidacies[name].retryAt)
-		if m.canPromote(w, group) && isDue {
+		isDue := !w.Now.Before(p.candidacies[name].retryAt)
+		if p.canPromote(w, group) && isDue {
 			actions = append(actions, action.Promote{VolumeGroup: group})
 		}
 	}
 	return actions
 }
 
-// replicasOfDeadPrimaries lists the volumes that this node has a copy of and whose primary is gone, sorted by name.
-func (m *Manager) replicasOfDeadPrimaries(w *world.World) (names []string) {
-	for name, records := range m.index.Volumes {
-		if m.index.HasReplica(name, m.engine) && primaryIsGone(w, record.PrimaryOf(records)) {
+// copiesOfDeadPrimaries lists the volumes that this node has a copy of and whose primary is gone, sorted by name.
+func (p *Planner) copiesOfDeadPrimaries(w *world.World) (names []string) {
+	for name, records := range p.index.Volumes {
+		if p.index.HasCopy(name, p.engine) && primaryIsGone(w, record.PrimaryOf(records)) {
 			names = append(names, name)
 		}
 	}
@@ -94,16 +94,16 @@ func primaryIsGone(w *world.World, primary *record.Volume) bool {
 
 // canPromote reports whether this node may attempt a failover of the volume group. It must have a copy of every volume, all primaries must
 // be dead, and the group must qualify under [qualifiesForFailover].
-func (m *Manager) canPromote(w *world.World, group record.VolumeGroup) bool {
+func (p *Planner) canPromote(w *world.World, group record.VolumeGroup) bool {
 	if len(group.Volumes) == 0 {
 		return false
 	}
 
 	for _, name := range group.Volumes {
-		if !primaryIsGone(w, m.primaryOf(name)) {
+		if !primaryIsGone(w, p.primaryOf(name)) {
 			return false
 		}
-		if !m.index.HasReplica(name, m.engine) || !w.HasData(name) {
+		if !p.index.HasCopy(name, p.engine) || !w.HasData(name) {
 			return false
 		}
 	}
@@ -117,10 +117,10 @@ func qualifiesForFailover(w *world.World, group record.VolumeGroup) bool {
 }
 
 // promotionFlow returns the background operation that tries once to fail a group of volumes over to this node.
-func (m *Manager) promotionFlow(a action.Promote) *flow.Flow {
-	return m.flow(func(f *volumeFlow) {
-		attempt := m.candidacies[a.Volumes[0]]
-		if f.Now.Sub(attempt.triedAt) > betterReplicaWait { // the earlier tries belong to another outage
+func (p *Planner) promotionFlow(a action.Promote) *flow.Flow {
+	return p.flow(func(f *volumeFlow) {
+		attempt := p.candidacies[a.Volumes[0]]
+		if f.Now.Sub(attempt.triedAt) > betterCopyWait { // the earlier tries belong to another outage
 			attempt = candidacy{}
 		}
 
@@ -134,7 +134,7 @@ func (m *Manager) promotionFlow(a action.Promote) *flow.Flow {
 
 		f.saveCandidacy(a.Volumes, attempt, promotePause)
 		if err != nil {
-			m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
+			p.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
 				Info("cannot fail over volumes to this node yet")
 		}
 	})
@@ -143,7 +143,7 @@ func (m *Manager) promotionFlow(a action.Promote) *flow.Flow {
 // abandonFailover restores the copies that this attempt has promoted, or an earlier one that a crash has ended.
 func (f *volumeFlow) abandonFailover(volumes []string) {
 	if err := f.Do(effect.AbandonFailover{Volumes: volumes}); err != nil {
-		f.m.log.WithError(err).WithField("volumes", strings.Join(volumes, ", ")).
+		f.p.log.WithError(err).WithField("volumes", strings.Join(volumes, ", ")).
 			Info("cannot restore the copies after an abandoned failover yet")
 	}
 }
@@ -153,7 +153,7 @@ func (f *volumeFlow) saveCandidacy(volumes []string, attempt candidacy, retryAft
 	attempt.triedAt = f.Now
 	attempt.retryAt = f.Now.Add(retryAfter)
 	for _, name := range volumes {
-		f.m.candidacies[name] = attempt
+		f.p.candidacies[name] = attempt
 	}
 }
 
@@ -161,7 +161,7 @@ func (f *volumeFlow) saveCandidacy(volumes []string, attempt candidacy, retryAft
 // the other nodes should wait for this one.
 func (f *volumeFlow) promoteIfBest(a action.Promote, attempt *candidacy) error {
 	attempt.best = false
-	if err := f.m.checkCanTakeOver(a.Volumes, f.Now); err != nil {
+	if err := f.p.checkCanTakeOver(a.Volumes, f.Now); err != nil {
 		return err
 	}
 	if err := f.checkNewest(a.Volumes, attempt); err != nil {
@@ -194,13 +194,13 @@ func (f *volumeFlow) promote(a action.Promote) error {
 
 	// An update by the old primary would revert the promotion.
 	for _, name := range a.Volumes {
-		f.m.failingOver[name] = true
-		defer delete(f.m.failingOver, name)
+		f.p.failingOver[name] = true
+		defer delete(f.p.failingOver, name)
 	}
 
-	promotion := &effect.PromoteReplicas{Volumes: a.Volumes}
+	promotion := &effect.PromoteCopies{Volumes: a.Volumes}
 	if err := f.Do(promotion); err != nil {
-		delete(f.m.snapshotTimePublished, a.Volumes[0]) // record the state of the copies again, since they may be damaged
+		delete(f.p.snapshotTimePublished, a.Volumes[0]) // record the state of the copies again, since they may be damaged
 		return fmt.Errorf("%w: %w", errUnusable, err)
 	}
 
@@ -210,7 +210,7 @@ func (f *volumeFlow) promote(a action.Promote) error {
 		return err
 	}
 
-	records := f.m.recordsForFailover(a.VolumeGroup, promotion.SnapshotTime, votes, f.Now)
+	records := f.p.recordsForFailover(a.VolumeGroup, promotion.SnapshotTime, votes, f.Now)
 	superseded, err := f.StoreVolumes(records...)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errMayBeStored, err)
@@ -224,8 +224,8 @@ func (f *volumeFlow) promote(a action.Promote) error {
 // checkNewest compares the local copies of a volume group with those on other nodes. It returns an error if the local
 // copies are unusable, or if this node has to wait for a better candidate.
 func (f *volumeFlow) checkNewest(volumes []string, attempt *candidacy) error {
-	m := f.m
-	remote := &effect.AskReplicas{Volumes: volumes, At: m.otherReplicaNodes(volumes[0], f.Now)}
+	p := f.p
+	remote := &effect.AskCopies{Volumes: volumes, At: p.otherCopyNodes(volumes[0], f.Now)}
 	if err := f.Do(remote); err != nil {
 		return err
 	}
@@ -234,18 +234,18 @@ func (f *volumeFlow) checkNewest(volumes []string, attempt *candidacy) error {
 		return err
 	}
 
-	own := effect.ReplicaState{SnapshotTime: local.SnapshotTime, HasCapacity: m.CanRunTasks(volumes, f.Now)}
+	own := effect.CopyState{SnapshotTime: local.SnapshotTime, HasCapacity: p.CanRunTasks(volumes, f.Now)}
 	if local.SnapshotTime.IsZero() || local.Damaged {
 		return errors.New("the volume copies on this node are incomplete or damaged")
 	}
-	return m.checkRivals(own, remote, attempt, f.Now)
+	return p.checkRivals(own, remote, attempt, f.Now)
 }
 
-// otherReplicaNodes lists the nodes that have a copy of the named volume on another engine.
-func (m *Manager) otherReplicaNodes(name string, now time.Time) (nodes []api.NodeID) {
-	w := m.host.World(now)
-	for _, volume := range m.index.Volumes[name] {
-		if volume.IsReplica() && !m.isLocal(volume) {
+// otherCopyNodes lists the nodes that have a copy of the named volume on another engine.
+func (p *Planner) otherCopyNodes(name string, now time.Time) (nodes []api.NodeID) {
+	w := p.host.World(now)
+	for _, volume := range p.index.Volumes[name] {
+		if volume.IsCopy() && !p.isLocal(volume) {
 			nodes = append(nodes, w.NodeOfVolume(volume))
 		}
 	}
@@ -254,28 +254,28 @@ func (m *Manager) otherReplicaNodes(name string, now time.Time) (nodes []api.Nod
 
 // checkRivals makes sure that the node with the best copy wins a failover. It returns an error while this node should
 // wait for a rival, which is another node that may have a better copy.
-func (m *Manager) checkRivals(own effect.ReplicaState, remote *effect.AskReplicas, attempt *candidacy, now time.Time) error {
-	w := m.host.World(now)
+func (p *Planner) checkRivals(own effect.CopyState, remote *effect.AskCopies, attempt *candidacy, now time.Time) error {
+	w := p.host.World(now)
 
-	slots := policy.Replicas(w).CopyGroupOf(remote.Volumes[0]).Slots
-	own.NotApart = w.WhySlotsNotApart(m.self, slots) != nil
+	slots := policy.Copies(w).CopyGroupOf(remote.Volumes[0]).Slots
+	own.NotApart = w.WhySlotsNotApart(p.self, slots) != nil
 
 	var waitReasons []*reason.Reason
 	for _, id := range remote.At {
 		rival, responded := remote.Found[id]
 		if !responded {
 			if w.Node(id).Up() { // it may have a newer snapshot
-				waitReasons = append(waitReasons, reason.New(reason.ReplicaSilent, w.NameOf(id)))
+				waitReasons = append(waitReasons, reason.New(reason.CopySilent, w.NameOf(id)))
 			}
 			continue
 		}
 
 		rival.NotApart = w.WhySlotsNotApart(id, slots) != nil
-		if rival.Damaged || m.outranks(own, rival, id) {
+		if rival.Damaged || p.outranks(own, rival, id) {
 			continue
 		}
 
-		why := reason.New(reason.ReplicaNewer, w.NameOf(id))
+		why := reason.New(reason.CopyNewer, w.NameOf(id))
 		if rival.Promoting {
 			// A better candidate is making progress, so restart the timeout.
 			attempt.waitingSince = time.Time{}
@@ -288,11 +288,11 @@ func (m *Manager) checkRivals(own effect.ReplicaState, remote *effect.AskReplica
 
 // outranks reports whether this node's copies rank above a rival's. Of equal copies, that of the
 // lowest node id ranks first.
-func (m *Manager) outranks(own, rival effect.ReplicaState, rivalID api.NodeID) bool {
+func (p *Planner) outranks(own, rival effect.CopyState, rivalID api.NodeID) bool {
 	if order := own.Compare(rival); order != 0 {
 		return order > 0
 	}
-	return m.self < rivalID
+	return p.self < rivalID
 }
 
 // checkWait limits how long a failover waits for nodes with better copies. There is one reason for each such node, and
@@ -306,7 +306,7 @@ func (c *candidacy) checkWait(reasons []*reason.Reason, now time.Time) error {
 	if c.waitingSince.IsZero() {
 		c.waitingSince = now
 	}
-	timeout := time.Duration(len(reasons)) * betterReplicaWait
+	timeout := time.Duration(len(reasons)) * betterCopyWait
 	if now.Sub(c.waitingSince) < timeout {
 		return reasons[0].Err()
 	}
@@ -314,11 +314,11 @@ func (c *candidacy) checkWait(reasons []*reason.Reason, now time.Time) error {
 }
 
 // Promoting reports whether this node is about to promote its copies of the volumes, in which case nodes with older copies must wait.
-func (m *Manager) Promoting(volumes []string, now time.Time) bool {
-	attempt := m.candidacies[volumes[0]]
+func (p *Planner) Promoting(volumes []string, now time.Time) bool {
+	attempt := p.candidacies[volumes[0]]
 
 	// The claim lapses if the promotion takes too long, or if the next attempt is overdue.
-	return attempt.best && now.Sub(attempt.triedAt) < PromoteLimit && now.Before(attempt.retryAt.Add(betterReplicaWait/3))
+	return attempt.best && now.Sub(attempt.triedAt) < PromoteLimit && now.Before(attempt.retryAt.Add(betterCopyWait/3))
 }
 
 // prepareFailover has the snapshots of this node's copies saved while the primary is unreachable, so that tasks need not wait for that.
@@ -327,12 +327,12 @@ func (f *volumeFlow) prepareFailover(group record.VolumeGroup) {
 		return
 	}
 
-	w := f.m.host.World(f.Now)
-	if !f.m.hasOrphanedReplica(w, group.Volumes[0]) || w.LacksPrimary(group.Volumes[0]) || !qualifiesForFailover(w, group) {
+	w := f.p.host.World(f.Now)
+	if !f.p.hasOrphanedCopy(w, group.Volumes[0]) || w.LacksPrimary(group.Volumes[0]) || !qualifiesForFailover(w, group) {
 		return
 	}
 	if err := f.Do(effect.PrepareFailover{Volumes: group.Volumes}); err != nil {
-		f.m.log.WithError(err).WithField("volumes", strings.Join(group.Volumes, ", ")).
+		f.p.log.WithError(err).WithField("volumes", strings.Join(group.Volumes, ", ")).
 			Info("the snapshots were not saved ahead of a failover")
 	}
 }

@@ -15,7 +15,7 @@ import (
 // slotsToRunAfterFailover lists the slots of a volume group that are to run after a failover. A task whose database is in an
 // anonymous volume is not among them, because no copy has that volume.
 func slotsToRunAfterFailover(w *world.World, group record.VolumeGroup) (wanted []record.SlotKey) {
-	for _, key := range policy.Replicas(w).FailoverSlots(group) {
+	for _, key := range policy.Copies(w).FailoverSlots(group) {
 		job := w.Index.Job(key.Job)
 		if job.WantsSlot(key.Slot) && w.AnonymousDatabase(job.VersionForSlot(key.Slot), key) == nil {
 			wanted = append(wanted, key)
@@ -27,7 +27,7 @@ func slotsToRunAfterFailover(w *world.World, group record.VolumeGroup) (wanted [
 // cannotReadAnyJob reports whether the volume has tasks to run and the node is too old to read any of their jobs. Such a node may still ask
 // for votes, based on an earlier version of a job.
 func cannotReadAnyJob(w *world.World, node *world.Node, volume string) bool {
-	group := policy.Replicas(w).CopyGroupOf(volume)
+	group := policy.Copies(w).CopyGroupOf(volume)
 	slots := slotsToRunAfterFailover(w, group)
 	for _, key := range slots {
 		if w.WhyNodeTooOld(node, key) == nil {
@@ -38,13 +38,13 @@ func cannotReadAnyJob(w *world.World, node *world.Node, volume string) bool {
 }
 
 // SetBlocked records, by volume, the running container that prevents this node from promoting its copy.
-func (m *Manager) SetBlocked(containers map[string]string) { m.blocked = containers }
+func (p *Planner) SetBlocked(containers map[string]string) { p.blocked = containers }
 
 // whyPromotionBlocked names a container that keeps this node from promoting its copy of one of the volumes, or returns
 // nil.
-func (m *Manager) whyPromotionBlocked(volumes []string) *reason.Reason {
+func (p *Planner) whyPromotionBlocked(volumes []string) *reason.Reason {
 	for _, name := range volumes {
-		if container := m.blocked[name]; container != "" {
+		if container := p.blocked[name]; container != "" {
 			return reason.New(reason.ContainerUses, container, name)
 		}
 	}
@@ -52,9 +52,9 @@ func (m *Manager) whyPromotionBlocked(volumes []string) *reason.Reason {
 }
 
 // refusals returns one explanation for each of the slots that this node would refuse to run.
-func (m *Manager) refusals(slots []record.SlotKey, now time.Time) (all []string) {
+func (p *Planner) refusals(slots []record.SlotKey, now time.Time) (all []string) {
 	for _, key := range slots {
-		if r := m.host.Refusal(m.index.Job(key.Job), key.Slot, now); r != nil {
+		if r := p.host.Refusal(p.index.Job(key.Job), key.Slot, now); r != nil {
 			all = append(all, r.Reason)
 		}
 	}
@@ -63,39 +63,39 @@ func (m *Manager) refusals(slots []record.SlotKey, now time.Time) (all []string)
 
 // CanRunTasks reports whether this node could run all tasks that use the volumes if they failed over to it. The volumes
 // must be replicated together.
-func (m *Manager) CanRunTasks(volumes []string, now time.Time) bool {
-	w := m.host.World(now)
-	group := policy.Replicas(w).CopyGroupOf(volumes[0])
+func (p *Planner) CanRunTasks(volumes []string, now time.Time) bool {
+	w := p.host.World(now)
+	group := policy.Copies(w).CopyGroupOf(volumes[0])
 	slots := slotsToRunAfterFailover(w, group)
 	if len(slots) == 0 {
 		return false
 	}
 
-	self := w.Node(m.self)
+	self := w.Node(p.self)
 	if self.IsEvacuating() || self.Cordoned() {
 		return false
 	}
-	if m.whyPromotionBlocked(volumes) != nil {
+	if p.whyPromotionBlocked(volumes) != nil {
 		return false
 	}
 
 	// The tasks must fit both individually and together.
-	if len(m.refusals(slots, now)) > 0 {
+	if len(p.refusals(slots, now)) > 0 {
 		return false
 	}
-	combined, slot := m.index.CombinedJob(slots)
-	return m.host.Refusal(combined, slot, now) == nil
+	combined, slot := p.index.CombinedJob(slots)
+	return p.host.Refusal(combined, slot, now) == nil
 }
 
 // checkCanTakeOver returns an error if the volumes should not fail over to this node, and publishes the reason for
 // users. A failover to a node that cannot run the tasks would lose the latest writes for nothing.
-func (m *Manager) checkCanTakeOver(volumes []string, now time.Time) error {
-	w := m.host.World(now)
-	why := m.whyCannotTakeOver(w, volumes)
+func (p *Planner) checkCanTakeOver(volumes []string, now time.Time) error {
+	w := p.host.World(now)
+	why := p.whyCannotTakeOver(w, volumes)
 
 	// A node that sees fewer than half of the members may be cut off, while the primary still writes these records.
 	if w.SeesHalfOfMembers() {
-		m.noteRefusal(volumes, why, now)
+		p.noteRefusal(volumes, why, now)
 	}
 
 	if why != "" {
@@ -106,16 +106,16 @@ func (m *Manager) checkCanTakeOver(volumes []string, now time.Time) error {
 
 // whyCannotTakeOver explains why the volumes should not fail over to this node: it could run none of their tasks, or a
 // container is in the way. It returns "" if there is no objection.
-func (m *Manager) whyCannotTakeOver(w *world.World, volumes []string) string {
-	group := policy.Replicas(w).CopyGroupOf(volumes[0])
+func (p *Planner) whyCannotTakeOver(w *world.World, volumes []string) string {
+	group := policy.Copies(w).CopyGroupOf(volumes[0])
 	slots := withoutSidecars(w, slotsToRunAfterFailover(w, group))
-	refusals := m.refusals(slots, w.Now)
+	refusals := p.refusals(slots, w.Now)
 
 	refusesAll := len(slots) > 0 && len(refusals) == len(slots)
 	if refusesAll {
 		return reason.Cut(refusals[0], maxStatusText)
 	}
-	return m.whyPromotionBlocked(volumes).String()
+	return p.whyPromotionBlocked(volumes).String()
 }
 
 // withoutSidecars filters out the slots that join the network of another job in the list. A sidecar cannot run without that job, so being
@@ -129,10 +129,10 @@ func withoutSidecars(w *world.World, slots []record.SlotKey) []record.SlotKey {
 
 // noteRefusal publishes why this node will not take over the volumes in a failover. An empty explanation clears the
 // previous one.
-func (m *Manager) noteRefusal(volumes []string, explanation string, now time.Time) {
+func (p *Planner) noteRefusal(volumes []string, explanation string, now time.Time) {
 	for _, name := range volumes {
-		local := m.OwnRecord(name)
-		if !local.IsReplica() || local.FailoverRefusal == explanation {
+		local := p.OwnRecord(name)
+		if !local.IsCopy() || local.FailoverRefusal == explanation {
 			continue
 		}
 
@@ -143,15 +143,15 @@ func (m *Manager) noteRefusal(volumes []string, explanation string, now time.Tim
 
 		next := *local
 		next.FailoverRefusal = explanation
-		next.Stamp = m.writer.NextStamp(local.Stamp)
-		m.host.Put(next.Record, now)
+		next.Stamp = p.writer.NextStamp(local.Stamp)
+		p.host.Put(next.Record, now)
 	}
 }
 
 // FailoverTargets returns the live nodes that could take over a task and its volume if their node failed. It assumes that
 // the copies are intact, and that enough nodes would vote for the failover.
 func FailoverTargets(w *world.World, name string, key record.SlotKey) []api.NodeID {
-	group := policy.Replicas(w).CopyGroupOf(name)
+	group := policy.Copies(w).CopyGroupOf(name)
 	if !qualifiesForFailover(w, group) {
 		return nil
 	}
@@ -161,7 +161,7 @@ func FailoverTargets(w *world.World, name string, key record.SlotKey) []api.Node
 
 	var nodes []api.NodeID
 	for _, volume := range w.Volumes(name) {
-		if w.Index.HasReplicas(group, volume.Key.Engine) {
+		if w.Index.HasCopies(group, volume.Key.Engine) {
 			nodes = append(nodes, w.NodesWithVolume(volume)...)
 		}
 	}

@@ -18,7 +18,7 @@ func TestHasLostFailover(t *testing.T) {
 		"unconfirmed and outranked": {unconfirmed, higher, true},
 		"confirmed":                 {&record.Volume{Priority: 2, Quorum: &record.Quorum{}}, higher, false},
 		"without a quorum":          {&record.Volume{Priority: 2}, higher, false},
-		"already a copy":            {&record.Volume{Replica: true, Quorum: unconfirmed.Quorum}, higher, false},
+		"already a copy":            {&record.Volume{Copy: true, Quorum: unconfirmed.Quorum}, higher, false},
 		"it is the primary":         {unconfirmed, unconfirmed, false},
 		"the other is demoted":      {unconfirmed, &record.Volume{Priority: 3, AwaitsDemotion: true}, false},
 		"no primary":                {unconfirmed, nil, false},

@@ -13,25 +13,25 @@ import (
 
 // recordsForFailover returns the records that make this node the primary of the group's volumes. The takeover is marked
 // as unconfirmed until the other nodes acknowledge it. The snapshot time and the votes are stored for display to users.
-func (m *Manager) recordsForFailover(group record.VolumeGroup, snapshotTime time.Time, votes voteTally, now time.Time) []*record.Volume {
-	w := m.host.World(now)
-	self := api.Node{ID: m.self, Name: m.name}
+func (p *Planner) recordsForFailover(group record.VolumeGroup, snapshotTime time.Time, votes voteTally, now time.Time) []*record.Volume {
+	w := p.host.World(now)
+	self := api.Node{ID: p.self, Name: p.name}
 
 	// A volume without data follows the others, unless its primary is alive: a task may be starting with it there.
 	var withoutData []string
-	margin := m.primaryOf(group.Volumes[0]).Quorum.Margin()
+	margin := p.primaryOf(group.Volumes[0]).Quorum.Margin()
 	for _, name := range group.VolumesWithoutData {
 		primary := w.PrimaryOf(name)
 		if primary == nil || !w.IsReachable(primary) || w.IsVolumeCutOff(primary, margin) {
 			withoutData = append(withoutData, name)
 		}
 	}
-	records := m.recordsForUnmade(w, withoutData, self)
+	records := p.recordsForUnmade(w, withoutData, self)
 
 	for _, name := range group.Volumes {
-		oldPrimary := m.primaryOf(name)
-		local := m.OwnRecord(name)
-		for _, next := range m.recordsForPromotion(w, oldPrimary, local, self, snapshotTime) {
+		oldPrimary := p.primaryOf(name)
+		local := p.OwnRecord(name)
+		for _, next := range p.recordsForPromotion(w, oldPrimary, local, self, snapshotTime) {
 			if next.Key == local.Key {
 				next.Quorum = unconfirmedCopyOf(oldPrimary.Quorum)
 				next.Failover.VotesInFavor = votes.agreed
@@ -55,20 +55,20 @@ func unconfirmedCopyOf(quorum *record.Quorum) *record.Quorum {
 
 // withdrawLostFailovers records this node's volumes as copies again if their failover has lost to that of another node. The next update by
 // the winner then restores them on the disk.
-func (m *Manager) withdrawLostFailovers(w *world.World) {
+func (p *Planner) withdrawLostFailovers(w *world.World) {
 	var names []string
-	for key, volume := range m.index.VolumeRecords {
-		if hasLostFailover(volume, m.primaryOf(key.Name)) && m.manages(w, volume) {
+	for key, volume := range p.index.VolumeRecords {
+		if hasLostFailover(volume, p.primaryOf(key.Name)) && p.manages(w, volume) {
 			names = append(names, key.Name)
 		}
 	}
 
 	slices.Sort(names)
 	for _, name := range names {
-		replica, _ := m.replicaRecord(name, w.Node(m.self), w.Now)
-		replica.Failover = nil
-		replica.CopyDemand = nil
-		m.host.Put(replica.Record, w.Now)
+		volumeCopy, _ := p.copyRecord(name, w.Node(p.self), w.Now)
+		volumeCopy.Failover = nil
+		volumeCopy.CopyDemand = nil
+		p.host.Put(volumeCopy.Record, w.Now)
 	}
 }
 

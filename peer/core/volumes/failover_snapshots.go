@@ -14,57 +14,57 @@ import (
 
 // dueSnapshotTimes returns actions that publish the age of this node's copies, so that users can choose one to recover
 // from. It does so once for each volume group whose primary is unreachable or was removed.
-func (m *Manager) dueSnapshotTimes(w *world.World) (actions []action.Action) {
-	for _, name := range m.index.ReplicatedVolumes() {
-		if !m.hasOrphanedReplica(w, name) {
-			delete(m.snapshotTimePublished, name)
+func (p *Planner) dueSnapshotTimes(w *world.World) (actions []action.Action) {
+	for _, name := range p.index.ReplicatedVolumes() {
+		if !p.hasOrphanedCopy(w, name) {
+			delete(p.snapshotTimePublished, name)
 			continue
 		}
 
-		group := policy.Replicas(w).CopyGroupOf(name)
-		if !m.index.HasReplicas(group, m.engine) {
+		group := policy.Copies(w).CopyGroupOf(name)
+		if !p.index.HasCopies(group, p.engine) {
 			continue
 		}
 
 		// Handle each group once, under the name of its first volume.
-		if name == group.Volumes[0] && !m.snapshotTimePublished[name] {
-			m.snapshotTimePublished[name] = true
+		if name == group.Volumes[0] && !p.snapshotTimePublished[name] {
+			p.snapshotTimePublished[name] = true
 			actions = append(actions, action.RecordSnapshotTime{VolumeGroup: group})
 		}
 	}
 	return actions
 }
 
-// hasOrphanedReplica reports whether this node has a copy of a volume that some slot mounts, and whose primary is
+// hasOrphanedCopy reports whether this node has a copy of a volume that some slot mounts, and whose primary is
 // removed or unreachable.
-func (m *Manager) hasOrphanedReplica(w *world.World, name string) bool {
-	if len(m.index.SlotsMounting(name)) == 0 || !m.index.HasReplica(name, m.engine) {
+func (p *Planner) hasOrphanedCopy(w *world.World, name string) bool {
+	if len(p.index.SlotsMounting(name)) == 0 || !p.index.HasCopy(name, p.engine) {
 		return false
 	}
 	if w.LacksPrimary(name) {
 		return true
 	}
 
-	primary := m.primaryOf(name)
+	primary := p.primaryOf(name)
 	return primary != nil && !w.IsReachable(primary)
 }
 
 // recordSnapshotTime reads the snapshot time of this node's copies, and whether they are damaged, and writes both to their records.
 // Every node can then tell users how old the copies are. It then prepares for a failover.
 func (f *volumeFlow) recordSnapshotTime(a action.RecordSnapshotTime) {
-	m := f.m
+	p := f.p
 	onDisk := &effect.ReadSnapshotTime{Volumes: a.Volumes}
 	if err := f.Do(onDisk); err != nil {
-		m.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
+		p.log.WithError(err).WithField("volumes", strings.Join(a.Volumes, ", ")).
 			Debug("failed to read the snapshot time of the copies on this node")
-		delete(m.snapshotTimePublished, a.Volumes[0]) // try again at the next check
+		delete(p.snapshotTimePublished, a.Volumes[0]) // try again at the next check
 		return
 	}
 
 	var records []*record.Volume
 	for _, name := range a.Volumes {
-		local := m.OwnRecord(name)
-		if !local.IsReplica() {
+		local := p.OwnRecord(name)
+		if !local.IsCopy() {
 			continue
 		}
 		if local.SnapshotTime.Equal(onDisk.SnapshotTime) && local.Damaged == onDisk.Damaged {
@@ -74,7 +74,7 @@ func (f *volumeFlow) recordSnapshotTime(a action.RecordSnapshotTime) {
 		next := *local
 		next.SnapshotTime = onDisk.SnapshotTime.UTC()
 		next.Damaged = onDisk.Damaged
-		next.Stamp = m.writer.NextStamp(local.Stamp)
+		next.Stamp = p.writer.NextStamp(local.Stamp)
 		records = append(records, &next)
 	}
 	_, _ = f.StoreVolumes(records...) // even if too few nodes store the records, the local table has them

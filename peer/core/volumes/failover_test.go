@@ -18,7 +18,7 @@ func TestFailoverOverrulesTheOldPrimary(t *testing.T) {
 	c := nodetest.NewPrimary(t, 1, nil)
 	c.Pass(time.Minute)
 	promoted := volumes.Promoted{SnapshotTimes: map[string]time.Time{"data": c.Now}}
-	failover, err := c.Volumes.MoveToReplica(c.Table.Job("db").Slot(0), api.Node{ID: nodetest.ID("n2"), Name: "n2"}, promoted, c.Now)
+	failover, err := c.Volumes.MoveToCopy(c.Table.Job("db").Slot(0), api.Node{ID: nodetest.ID("n2"), Name: "n2"}, promoted, c.Now)
 	testkit.Must(t, err)
 	for _, copies := range []int{2, 0} {
 		editJob(c, func(j *api.Job) { j.Copies = copies })
@@ -49,9 +49,9 @@ func TestFailoverWaitsForACurrentView(t *testing.T) {
 		j.Copies = 1
 	})
 	voters := []api.NodeID{nodetest.ID("n1"), nodetest.ID("n2"), nodetest.ID("n3")}
-	replica := record.Volume{Node: voters[0]}
-	replica.BecomeReplica()
-	c.SetVolume("n1", "engineofn1", replica)
+	volumeCopy := record.Volume{Node: voters[0]}
+	volumeCopy.BecomeCopy()
+	c.SetVolume("n1", "engineofn1", volumeCopy)
 	quorum := &record.Quorum{Voters: voters, LeaseTime: api.Duration(time.Minute)}
 	c.SetVolume("n2", "engineofn2", record.Volume{Node: voters[1], Quorum: quorum})
 	c.SetAway("n2")

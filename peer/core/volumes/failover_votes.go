@@ -14,24 +14,24 @@ import (
 // requestVotes asks the voters to grant this node the leases of a group's volumes for a failover. It fails if too few
 // agree, or if they respond too late. It returns the tally of the last volume, for display to users.
 func (f *volumeFlow) requestVotes(volumes []string) (voteTally, error) {
-	m := f.m
-	w := m.host.World(f.Now)
+	p := f.p
+	w := p.host.World(f.Now)
 
 	var primaries []*record.Volume
 	for _, name := range volumes {
-		primary := m.primaryOf(name)
+		primary := p.primaryOf(name)
 		if primary == nil || primary.Quorum == nil {
 			return voteTally{}, errors.New("the volume was moved by another operation")
 		}
 		primaries = append(primaries, primary)
 	}
 
-	request := m.leaseRequest(w, primaries)
+	request := p.leaseRequest(w, primaries)
 	for i := range request.Requests {
 		request.Requests[i].Failover = true
 	}
 
-	ownGrants := m.Grant(m.self, request.Requests, f.Now)
+	ownGrants := p.Grant(p.self, request.Requests, f.Now)
 	requestedAt := f.Now
 	if err := f.Do(request); err != nil {
 		return voteTally{}, err
@@ -39,7 +39,7 @@ func (f *volumeFlow) requestVotes(volumes []string) (voteTally, error) {
 
 	var tally voteTally
 	for _, primary := range primaries {
-		got, need := m.countFailoverVotes(primary, ownGrants, request.Granted)
+		got, need := p.countFailoverVotes(primary, ownGrants, request.Granted)
 		if got < need {
 			return voteTally{}, reason.New(reason.TooFewVotes, got, need, primary.Key.Name).Err()
 		}
@@ -61,17 +61,17 @@ type voteTally struct {
 
 // countFailoverVotes returns how many voters have agreed to a volume's failover, and how many are required. The grants
 // are lists of volume names.
-func (m *Manager) countFailoverVotes(primary *record.Volume, ownGrants []string, grantsByVoter map[api.NodeID][]string) (got, need int) {
+func (p *Planner) countFailoverVotes(primary *record.Volume, ownGrants []string, grantsByVoter map[api.NodeID][]string) (got, need int) {
 	name := primary.Key.Name
 	hasGranted := func(voter api.NodeID) bool {
-		if voter == m.self && slices.Contains(ownGrants, name) {
+		if voter == p.self && slices.Contains(ownGrants, name) {
 			return true
 		}
 		return slices.Contains(grantsByVoter[voter], name)
 	}
 
 	const needsMajority = true
-	return countVotes(m.index, primary.Quorum, hasGranted, needsMajority)
+	return countVotes(p.index, primary.Quorum, hasGranted, needsMajority)
 }
 
 // countVotes returns how many of the quorum's voters have granted a lease, and how many are required (see [policy.QuorumSize]). While the

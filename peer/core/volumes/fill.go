@@ -19,10 +19,10 @@ import (
 
 // ToBeFilled lists the local volumes that were created empty to replace missing ones, and that must be filled from a backup before the
 // auctioned slots may start.
-func (m *Manager) ToBeFilled(call bidding.Call) (names []string) {
+func (p *Planner) ToBeFilled(call bidding.Call) (names []string) {
 	for _, slot := range call.Slots {
 		for _, name := range call.Job.BindingVolumes(slot) {
-			local := m.OwnRecord(name)
+			local := p.OwnRecord(name)
 			if local.Exists() && slices.Contains(local.WaitingJobs, call.Job.Name) {
 				names = appendUnique(names, name)
 			}
@@ -32,26 +32,26 @@ func (m *Manager) ToBeFilled(call bidding.Call) (names []string) {
 }
 
 // noteFilled updates the restore progress ([record.Filling]) of the volumes that the assignment's task has run with. It skips attended
-// tasks, see [Manager.NoteRestoreProgress].
-func (m *Manager) noteFilled(task *record.Assignment, now time.Time) {
-	if job := m.index.Job(task.Key.Job); job != nil && !job.Spec.Attended {
-		m.NoteRestoreProgress(task.Key, task.State == api.Complete, now)
+// tasks, see [Planner.NoteRestoreProgress].
+func (p *Planner) noteFilled(task *record.Assignment, now time.Time) {
+	if job := p.index.Job(task.Key.Job); job != nil && !job.Spec.Attended {
+		p.NoteRestoreProgress(task.Key, task.State == api.Complete, now)
 	}
 }
 
 // NoteRestoreProgress tracks the restore of a task's volumes from a backup. It is called when the task runs or succeeds.
 // For a task with an attached client, the caller must not wait for the result to be recorded, because orch run --rm
 // removes the job first.
-func (m *Manager) NoteRestoreProgress(key record.SlotKey, succeeded bool, now time.Time) {
-	job := m.index.Job(key.Job)
-	task := m.index.Slot(key)
+func (p *Planner) NoteRestoreProgress(key record.SlotKey, succeeded bool, now time.Time) {
+	job := p.index.Job(key.Job)
+	task := p.index.Slot(key)
 	if job == nil || task == nil || len(job.Spec.Volumes) == 0 {
 		return
 	}
 
 	spec := job.SpecOfTask(task)
 	for _, name := range spec.BindingVolumes(key.Slot) {
-		volume := m.OwnRecord(name)
+		volume := p.OwnRecord(name)
 		if !volume.Exists() {
 			continue
 		}
@@ -62,8 +62,8 @@ func (m *Manager) NoteRestoreProgress(key record.SlotKey, succeeded bool, now ti
 
 		next := *volume
 		next.Filling = progress
-		next.Stamp = m.writer.NextStamp(volume.Stamp)
-		m.host.Put(next.Record, now)
+		next.Stamp = p.writer.NextStamp(volume.Stamp)
+		p.host.Put(next.Record, now)
 	}
 }
 
@@ -108,9 +108,9 @@ func commandHash(spec *api.Job) string {
 }
 
 // slotsTiedTo returns the tasks that must run on the node that has the named volume.
-func (m *Manager) slotsTiedTo(name string) (slots []record.SlotKey) {
-	for _, jobName := range m.index.JobsMounting(name) {
-		job := m.index.Job(jobName)
+func (p *Planner) slotsTiedTo(name string) (slots []record.SlotKey) {
+	for _, jobName := range p.index.JobsMounting(name) {
+		job := p.index.Job(jobName)
 		if job.Lifecycle().Global {
 			continue
 		}
@@ -126,12 +126,12 @@ func (m *Manager) slotsTiedTo(name string) (slots []record.SlotKey) {
 
 // checkVolumesStayTogether returns an error if creating the named volume here would split a task's volumes across
 // nodes. That is the case if another member has already created an empty replacement for one of the task's volumes.
-func (m *Manager) checkVolumesStayTogether(name string) error {
-	for _, key := range m.slotsTiedTo(name) {
-		job := m.index.Job(key.Job)
+func (p *Planner) checkVolumesStayTogether(name string) error {
+	for _, key := range p.slotsTiedTo(name) {
+		job := p.index.Job(key.Job)
 		for _, sibling := range job.Spec.BindingVolumes(key.Slot) {
-			primary := m.primaryOf(sibling)
-			if m.isEmptyReplacementElsewhere(primary) {
+			primary := p.primaryOf(sibling)
+			if p.isEmptyReplacementElsewhere(primary) {
 				return reason.New(reason.OtherVolumeElsewhere, key, sibling, primary.NodeName, name).Err()
 			}
 		}
@@ -140,10 +140,10 @@ func (m *Manager) checkVolumesStayTogether(name string) error {
 }
 
 // isEmptyReplacementElsewhere reports whether the primary, which may be nil, was created empty on another member's engine.
-func (m *Manager) isEmptyReplacementElsewhere(primary *record.Volume) bool {
-	if primary == nil || !primary.AdoptedEmpty || m.isLocal(primary) {
+func (p *Planner) isEmptyReplacementElsewhere(primary *record.Volume) bool {
+	if primary == nil || !primary.AdoptedEmpty || p.isLocal(primary) {
 		return false
 	}
-	member := m.index.Members[primary.Node]
+	member := p.index.Members[primary.Node]
 	return member != nil && !member.Removed
 }

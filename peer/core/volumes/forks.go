@@ -57,7 +57,7 @@ func otherWriterOf(w *world.World, name string) api.NodeID {
 	}
 	for _, volume := range w.Volumes(name) {
 		switch {
-		case !volume.IsReplica() || isReachable(volume) == isReachable(primary):
+		case !volume.IsCopy() || isReachable(volume) == isReachable(primary):
 		case isReachable(volume): // this side can fail over while the primary still has its lease
 			return w.NodeOfVolume(primary)
 		case primary.Quorum.AllowsFailover(): // the primary can regain its lease after the other side has failed over

@@ -23,8 +23,8 @@ func TestNodeThatCannotReadAJobIsNoTarget(t *testing.T) {
 		j.Format = format
 		k := j.Slot(0)
 		both, _ := w.Index.CombinedJob([]record.SlotKey{w.Job("db").Slot(0), k})
-		found := map[api.NodeID]effect.ReplicaState{n2: {SnapshotTime: c.Now}}
-		picked, _ := volumes.PickReplica(w, k, &world.Replicas{Nodes: []api.NodeID{n2}}, found, "")
+		found := map[api.NodeID]effect.CopyState{n2: {SnapshotTime: c.Now}}
+		picked, _ := volumes.PickCopy(w, k, &world.Copies{Nodes: []api.NodeID{n2}}, found, "")
 		for what, got := range map[string]bool{
 			"may take it":       w.MayTake(w.Node(n2), j, k),
 			"is advised":        policy.Recovery(w).NodeWithoutData(j, k, nil) == n2,

@@ -34,19 +34,19 @@ type issuedGrant struct {
 
 // Grant votes on a node's lease requests, and returns the names of the volumes whose leases it grants. It grants a lease only if both
 // nodes have the same record of the volume's primary. The caller must sync those records to disk before it responds.
-func (m *Manager) Grant(requester api.NodeID, requests []effect.LeaseRequest, now time.Time) (granted []string) {
-	w := m.host.World(now)
+func (p *Planner) Grant(requester api.NodeID, requests []effect.LeaseRequest, now time.Time) (granted []string) {
+	w := p.host.World(now)
 	if w.NotReady != nil {
 		return nil // this node's table may be outdated
 	}
 
 	isExpired := func(_ string, grant issuedGrant) bool { return !now.Before(grant.until) }
-	maps.DeleteFunc(m.grantsIssued, isExpired)
+	maps.DeleteFunc(p.grantsIssued, isExpired)
 
 	node := w.Node(requester)
 	for _, request := range requests {
-		primary := m.primaryOf(request.Volume)
-		if !m.mayGrantRequest(w, node, primary, request) {
+		primary := p.primaryOf(request.Volume)
+		if !p.mayGrantRequest(w, node, primary, request) {
 			continue
 		}
 
@@ -54,7 +54,7 @@ func (m *Manager) Grant(requester api.NodeID, requests []effect.LeaseRequest, no
 		if request.Failover {
 			duration = primary.Quorum.Margin()
 		}
-		m.grantsIssued[request.Volume] = issuedGrant{
+		p.grantsIssued[request.Volume] = issuedGrant{
 			engine:   node.Engine(),
 			until:    now.Add(duration),
 			failover: request.Failover,
@@ -65,7 +65,7 @@ func (m *Manager) Grant(requester api.NodeID, requests []effect.LeaseRequest, no
 }
 
 // mayGrantRequest reports whether this voter may grant a node's request for a volume's lease. The primary may be nil.
-func (m *Manager) mayGrantRequest(w *world.World, requester *world.Node, primary *record.Volume, request effect.LeaseRequest) bool {
+func (p *Planner) mayGrantRequest(w *world.World, requester *world.Node, primary *record.Volume, request effect.LeaseRequest) bool {
 	if requester.Engine() == "" {
 		return false
 	}
@@ -77,13 +77,13 @@ func (m *Manager) mayGrantRequest(w *world.World, requester *world.Node, primary
 	}
 
 	if request.Failover {
-		return m.mayGrantFailover(w, requester, primary)
+		return p.mayGrantFailover(w, requester, primary)
 	}
-	return m.mayGrantRenewal(w, requester.Engine(), primary)
+	return p.mayGrantRenewal(w, requester.Engine(), primary)
 }
 
 // mayGrantFailover reports whether this voter may agree to promote the candidate's copy of a volume.
-func (m *Manager) mayGrantFailover(w *world.World, candidate *world.Node, primary *record.Volume) bool {
+func (p *Planner) mayGrantFailover(w *world.World, candidate *world.Node, primary *record.Volume) bool {
 	if primary.Key.Engine == candidate.Engine() {
 		return false
 	}
@@ -92,44 +92,44 @@ func (m *Manager) mayGrantFailover(w *world.World, candidate *world.Node, primar
 	if w.IsReachable(primary) && !w.IsVolumeCutOff(primary, primary.Quorum.Margin()) {
 		return false
 	}
-	if m.otherEngineMayHoldGrant(primary, candidate.Engine(), w.Now) {
+	if p.otherEngineMayHoldGrant(primary, candidate.Engine(), w.Now) {
 		return false
 	}
 	return !cannotReadAnyJob(w, candidate, primary.Key.Name)
 }
 
 // mayGrantRenewal reports whether this voter may renew a volume's lease for a node on the given engine.
-func (m *Manager) mayGrantRenewal(w *world.World, engine string, primary *record.Volume) bool {
+func (p *Planner) mayGrantRenewal(w *world.World, engine string, primary *record.Volume) bool {
 	if primary.Key.Engine != engine {
 		return false // only the primary may renew
 	}
 
 	// A newly promoted primary must wait until earlier grants have expired.
 	if primary.Quorum.Unconfirmed {
-		return !m.otherEngineMayHoldGrant(primary, engine, w.Now)
+		return !p.otherEngineMayHoldGrant(primary, engine, w.Now)
 	}
 
 	// An established primary is refused only while a vote for another node's failover is valid.
-	last := m.grantsIssued[primary.Key.Name]
-	votedForFailover := last.failover && m.isHeldByOtherEngine(last, engine, w.Now)
+	last := p.grantsIssued[primary.Key.Name]
+	votedForFailover := last.failover && p.isHeldByOtherEngine(last, engine, w.Now)
 	return !votedForFailover
 }
 
 // otherEngineMayHoldGrant reports whether this node may have promised the volume's lease to an engine other than the
 // given one. Granting the lease again before that promise expires could allow two writers.
-func (m *Manager) otherEngineMayHoldGrant(primary *record.Volume, engine string, now time.Time) bool {
-	last := m.grantsIssued[primary.Key.Name]
-	if m.isHeldByOtherEngine(last, engine, now) {
+func (p *Planner) otherEngineMayHoldGrant(primary *record.Volume, engine string, now time.Time) bool {
+	last := p.grantsIssued[primary.Key.Name]
+	if p.isHeldByOtherEngine(last, engine, now) {
 		return true
 	}
 
 	// Grants are kept only in memory, so one from before a restart may still be valid.
-	uptime := now.Sub(m.started)
+	uptime := now.Sub(p.started)
 	return uptime < time.Duration(primary.Quorum.LeaseTime)
 }
 
 // isHeldByOtherEngine reports whether the grant is still valid and belongs to an engine other than the given one.
-func (m *Manager) isHeldByOtherEngine(grant issuedGrant, engine string, now time.Time) bool {
+func (p *Planner) isHeldByOtherEngine(grant issuedGrant, engine string, now time.Time) bool {
 	return grant.engine != engine && now.Before(grant.until)
 }
 
@@ -142,13 +142,13 @@ type receivedGrant struct {
 }
 
 // primariesWithQuorum lists the records of the primaries on this node's engine that have a quorum, sorted by name.
-func (m *Manager) primariesWithQuorum() (primaries []*record.Volume) {
-	if m.engine == "" {
+func (p *Planner) primariesWithQuorum() (primaries []*record.Volume) {
+	if p.engine == "" {
 		return nil
 	}
 
-	for _, records := range m.index.Volumes {
-		if primary := record.PrimaryOf(records); m.hasQuorumHere(primary) {
+	for _, records := range p.index.Volumes {
+		if primary := record.PrimaryOf(records); p.hasQuorumHere(primary) {
 			primaries = append(primaries, primary)
 		}
 	}
@@ -157,28 +157,28 @@ func (m *Manager) primariesWithQuorum() (primaries []*record.Volume) {
 }
 
 // hasQuorumHere reports whether the primary is on this node's engine and has a quorum. The primary may be nil.
-func (m *Manager) hasQuorumHere(primary *record.Volume) bool {
-	return m.isLocal(primary) && primary.Quorum != nil
+func (p *Planner) hasQuorumHere(primary *record.Volume) bool {
+	return p.isLocal(primary) && primary.Quorum != nil
 }
 
 // leaseExpiry returns when this node's lease on a volume expires, based on the grants received so far. While the set of voters is changing,
 // the old voters' grants apply.
-func (m *Manager) leaseExpiry(w *world.World, primary *record.Volume) time.Time {
+func (p *Planner) leaseExpiry(w *world.World, primary *record.Volume) time.Time {
 	if primary.Quorum.OldVoters != nil {
-		return m.grantedUntil(w, primary, primary.Quorum.OldVoters, primary.Quorum.Unconfirmed)
+		return p.grantedUntil(w, primary, primary.Quorum.OldVoters, primary.Quorum.Unconfirmed)
 	}
-	return m.grantedUntil(w, primary, primary.Quorum.Voters, primary.Quorum.Unconfirmed)
+	return p.grantedUntil(w, primary, primary.Quorum.Voters, primary.Quorum.Unconfirmed)
 }
 
 // holdsLeases reports whether this node is certain to still be the primary of all the volumes. Once a lease has
 // expired, another node may be taking over, so this node must not change the copies.
-func (m *Manager) holdsLeases(w *world.World, volumes []string) bool {
+func (p *Planner) holdsLeases(w *world.World, volumes []string) bool {
 	for _, name := range volumes {
-		primary := m.primaryOf(name)
-		if !m.isLocal(primary) {
+		primary := p.primaryOf(name)
+		if !p.isLocal(primary) {
 			return false
 		}
-		if primary.Quorum != nil && !m.leaseExpiry(w, primary).After(w.Now) {
+		if primary.Quorum != nil && !p.leaseExpiry(w, primary).After(w.Now) {
 			return false
 		}
 	}
@@ -187,11 +187,11 @@ func (m *Manager) holdsLeases(w *world.World, volumes []string) bool {
 
 // grantedUntil returns until when enough of the voters allow this node to write to the volume. If currentOnly is set,
 // it counts only voters that have seen the latest version of the volume's record.
-func (m *Manager) grantedUntil(w *world.World, primary *record.Volume, voters []api.NodeID, currentOnly bool) time.Time {
+func (p *Planner) grantedUntil(w *world.World, primary *record.Volume, voters []api.NodeID, currentOnly bool) time.Time {
 	var expiries []time.Time
 	for _, voter := range voters {
-		if !m.index.IsRemovedNode(voter) {
-			expiries = append(expiries, m.grantExpiry(w, primary, voter, currentOnly))
+		if !p.index.IsRemovedNode(voter) {
+			expiries = append(expiries, p.grantExpiry(w, primary, voter, currentOnly))
 		}
 	}
 
@@ -208,15 +208,15 @@ func (m *Manager) grantedUntil(w *world.World, primary *record.Volume, voters []
 
 // grantExpiry returns until when one voter allows this node to write to the volume, or the zero time if it has not
 // agreed. If currentOnly is set, the voter must have seen the latest version of the volume's record.
-func (m *Manager) grantExpiry(w *world.World, primary *record.Volume, voter api.NodeID, currentOnly bool) time.Time {
+func (p *Planner) grantExpiry(w *world.World, primary *record.Volume, voter api.NodeID, currentOnly bool) time.Time {
 	leaseTime := time.Duration(primary.Quorum.LeaseTime)
 
 	// This node's own vote needs no request.
-	if voter == m.self && m.mayGrantRenewal(w, m.engine, primary) {
+	if voter == p.self && p.mayGrantRenewal(w, p.engine, primary) {
 		return w.Now.Add(leaseTime)
 	}
 
-	grant := m.grantsReceived[primary.Key.Name][voter]
+	grant := p.grantsReceived[primary.Key.Name][voter]
 	if currentOnly && grant.stamp != primary.Stamp {
 		return time.Time{}
 	}
@@ -225,14 +225,14 @@ func (m *Manager) grantExpiry(w *world.World, primary *record.Volume, voter api.
 
 // dueRenewal returns a single action that renews all of this node's volume leases, as soon as any of them is due. It returns nothing while
 // a renewal is in progress.
-func (m *Manager) dueRenewal(w *world.World) []action.Action {
-	if m.renewing {
+func (p *Planner) dueRenewal(w *world.World) []action.Action {
+	if p.renewing {
 		return nil
 	}
 
-	primaries := slices.DeleteFunc(m.primariesWithQuorum(), w.GivesUpLease)
+	primaries := slices.DeleteFunc(p.primariesWithQuorum(), w.GivesUpLease)
 	anyDue := slices.ContainsFunc(primaries, func(primary *record.Volume) bool {
-		return w.Now.Sub(m.renewedAt) >= m.renewalInterval(w, primary)
+		return w.Now.Sub(p.renewedAt) >= p.renewalInterval(w, primary)
 	})
 	if !anyDue {
 		return nil
@@ -247,7 +247,7 @@ func (m *Manager) dueRenewal(w *world.World) []action.Action {
 
 // renewalInterval returns the time between two renewals of a volume's lease. It is shorter while the quorum is changing
 // or the lease is more than half over.
-func (m *Manager) renewalInterval(w *world.World, primary *record.Volume) time.Duration {
+func (p *Planner) renewalInterval(w *world.World, primary *record.Volume) time.Duration {
 	leaseTime := time.Duration(primary.Quorum.LeaseTime)
 	interval := min(renewPause, leaseTime/renewalsPerLease)
 
@@ -256,7 +256,7 @@ func (m *Manager) renewalInterval(w *world.World, primary *record.Volume) time.D
 		return min(interval, urgentRenewPause)
 	}
 
-	halfOver := m.leaseExpiry(w, primary).Before(w.Now.Add(leaseTime / 2))
+	halfOver := p.leaseExpiry(w, primary).Before(w.Now.Add(leaseTime / 2))
 	if halfOver {
 		return min(interval, urgentRenewPause)
 	}
@@ -265,22 +265,22 @@ func (m *Manager) renewalInterval(w *world.World, primary *record.Volume) time.D
 
 // renewalFlow returns the background operation that renews this node's volume leases. It asks the voting nodes, and
 // remembers which of them agreed.
-func (m *Manager) renewalFlow() *flow.Flow {
-	m.renewing = true
-	return m.flow(func(f *volumeFlow) {
-		w := m.host.World(f.Now)
-		primaries := slices.DeleteFunc(m.primariesWithQuorum(), w.GivesUpLease)
-		request := m.leaseRequest(w, primaries)
+func (p *Planner) renewalFlow() *flow.Flow {
+	p.renewing = true
+	return p.flow(func(f *volumeFlow) {
+		w := p.host.World(f.Now)
+		primaries := slices.DeleteFunc(p.primariesWithQuorum(), w.GivesUpLease)
+		request := p.leaseRequest(w, primaries)
 
 		requestedAt := f.Now
-		m.renewedAt = requestedAt
+		p.renewedAt = requestedAt
 		_ = f.Do(request) // a voter that does not respond grants nothing
-		m.renewing = false
+		p.renewing = false
 
 		for voter, granted := range request.Granted {
 			for _, primary := range primaries {
 				if slices.Contains(granted, primary.Key.Name) {
-					m.noteGrant(primary, voter, requestedAt)
+					p.noteGrant(primary, voter, requestedAt)
 				}
 			}
 		}
@@ -289,14 +289,14 @@ func (m *Manager) renewalFlow() *flow.Flow {
 
 // leaseRequest builds the request that asks other nodes to grant this node the volumes' leases. It goes to all live
 // voters, including those that are being replaced.
-func (m *Manager) leaseRequest(w *world.World, primaries []*record.Volume) *effect.RequestLeases {
+func (p *Planner) leaseRequest(w *world.World, primaries []*record.Volume) *effect.RequestLeases {
 	var requests []effect.LeaseRequest
 	var voters []api.NodeID
 	for _, primary := range primaries {
 		requests = append(requests, effect.LeaseRequest{Volume: primary.Key.Name, Stamp: primary.Stamp})
 
 		for _, id := range slices.Concat(primary.Quorum.Voters, primary.Quorum.OldVoters) {
-			if id != m.self && w.Node(id).Alive {
+			if id != p.self && w.Node(id).Alive {
 				voters = append(voters, id)
 			}
 		}
@@ -307,13 +307,13 @@ func (m *Manager) leaseRequest(w *world.World, primaries []*record.Volume) *effe
 }
 
 // noteGrant remembers that a voter has granted a volume's lease. The grant is timed from when the request was sent.
-func (m *Manager) noteGrant(primary *record.Volume, voter api.NodeID, requestedAt time.Time) {
+func (p *Planner) noteGrant(primary *record.Volume, voter api.NodeID, requestedAt time.Time) {
 	name := primary.Key.Name
-	if m.grantsReceived[name] == nil {
-		m.grantsReceived[name] = map[api.NodeID]receivedGrant{}
+	if p.grantsReceived[name] == nil {
+		p.grantsReceived[name] = map[api.NodeID]receivedGrant{}
 	}
 
-	m.grantsReceived[name][voter] = receivedGrant{
+	p.grantsReceived[name][voter] = receivedGrant{
 		requestedAt: requestedAt,
 		duration:    time.Duration(primary.Quorum.LeaseTime),
 		stamp:       primary.Stamp,
@@ -326,16 +326,16 @@ const graceDivisor = 8
 
 // leasedVolumesOf lists the replicated volumes that a task may write to only while this node holds their leases. The
 // task may mount them by name, or through a bind mount of their directory.
-func (m *Manager) leasedVolumesOf(key record.SlotKey) (primaries []*record.Volume) {
-	job := m.index.Job(key.Job)
-	task := m.index.Slot(key)
-	if job == nil || task == nil || m.engine == "" {
+func (p *Planner) leasedVolumesOf(key record.SlotKey) (primaries []*record.Volume) {
+	job := p.index.Job(key.Job)
+	task := p.index.Slot(key)
+	if job == nil || task == nil || p.engine == "" {
 		return nil
 	}
 
 	spec := job.SpecOfTask(task)
 	for _, name := range spec.BindingVolumes(key.Slot) {
-		if primary := m.primaryOf(name); m.hasQuorumHere(primary) {
+		if primary := p.primaryOf(name); p.hasQuorumHere(primary) {
 			primaries = append(primaries, primary)
 		}
 	}
@@ -345,7 +345,7 @@ func (m *Manager) leasedVolumesOf(key record.SlotKey) (primaries []*record.Volum
 	if len(directories) == 0 {
 		return primaries
 	}
-	for _, primary := range m.primariesWithQuorum() {
+	for _, primary := range p.primariesWithQuorum() {
 		if containsAnyPath(primary, directories) {
 			primaries = appendUnique(primaries, primary)
 		}
@@ -361,14 +361,14 @@ func containsAnyPath(volume *record.Volume, paths []string) bool {
 
 // MayWrite reports whether this node holds the leases that the slot's task needs to write to its volumes, with a safety margin to spare. A
 // task that is already running gets a short grace period after the agent starts or stalls.
-func (m *Manager) MayWrite(w *world.World, key record.SlotKey, isRunning bool) bool {
-	for _, primary := range m.leasedVolumesOf(key) {
+func (p *Planner) MayWrite(w *world.World, key record.SlotKey, isRunning bool) bool {
+	for _, primary := range p.leasedVolumesOf(key) {
 		grace := time.Duration(primary.Quorum.LeaseTime) / graceDivisor
-		if isRunning && w.Now.Before(m.collectingGrantsSince.Add(grace)) {
+		if isRunning && w.Now.Before(p.collectingGrantsSince.Add(grace)) {
 			continue
 		}
 
-		safeUntil := m.leaseExpiry(w, primary).Add(-primary.Quorum.Margin())
+		safeUntil := p.leaseExpiry(w, primary).Add(-primary.Quorum.Margin())
 		if !safeUntil.After(w.Now) {
 			return false
 		}

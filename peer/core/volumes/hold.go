@@ -18,7 +18,7 @@ import (
 )
 
 // This file keeps tasks, migrations and replication away from a volume while an import or a restore replaces its data. The node runs
-// [Manager.Hold], swaps the directories, and runs [Manager.Release]. A hold exists only in memory, so a crash ends it.
+// [Planner.Hold], swaps the directories, and runs [Planner.Release]. A hold exists only in memory, so a crash ends it.
 
 const (
 	copyRetryPause = time.Second // between two tries to send new data to the copies
@@ -32,8 +32,8 @@ type hold struct {
 }
 
 // isHeld reports whether the data of one of the group's volumes or tasks is being replaced.
-func (m *Manager) isHeld(group record.VolumeGroup) bool {
-	for name, held := range m.holds {
+func (p *Planner) isHeld(group record.VolumeGroup) bool {
+	for name, held := range p.holds {
 		if overlaps(group, name, held.slots) {
 			return true
 		}
@@ -48,9 +48,9 @@ func overlaps(group record.VolumeGroup, name string, slots []record.SlotKey) boo
 }
 
 // AwaitRelease delays the start of a task, as a step of the given flow, while the data in one of its mounts is being replaced.
-func (m *Manager) AwaitRelease(f *flow.Flow, mounts []api.Volume) error {
+func (p *Planner) AwaitRelease(f *flow.Flow, mounts []api.Volume) error {
 	isHeld := func(mount api.Volume) bool {
-		held := m.holds[mount.Source]
+		held := p.holds[mount.Source]
 		return mount.Named() && held != nil && !held.mayStart
 	}
 
@@ -64,21 +64,21 @@ func (m *Manager) AwaitRelease(f *flow.Flow, mounts []api.Volume) error {
 
 // CheckHold returns an error if this node cannot replace the data of a local volume now. The users are the running containers that mount
 // it, with their IDs by name.
-func (m *Manager) CheckHold(name string, users map[string]string, now time.Time) error {
-	if m.OwnRecord(name).Exists() && !m.holdsLeases(m.host.World(now), []string{name}) {
-		return api.Errorf(api.TooFewNodes, "%s", reason.New(reason.SwapLacksLease, m.name, name)).WithHint("to check, run: orch status")
+func (p *Planner) CheckHold(name string, users map[string]string, now time.Time) error {
+	if p.OwnRecord(name).Exists() && !p.holdsLeases(p.host.World(now), []string{name}) {
+		return api.Errorf(api.TooFewNodes, "%s", reason.New(reason.SwapLacksLease, p.name, name)).WithHint("to check, run: orch status")
 	}
 
 	for _, user := range slices.Sorted(maps.Keys(users)) {
-		isTask := slices.ContainsFunc(m.host.Listing().Containers, func(c action.Container) bool { return c.ID == users[user] })
+		isTask := slices.ContainsFunc(p.host.Listing().Containers, func(c action.Container) bool { return c.ID == users[user] })
 		if !isTask {
-			return api.Errorf(api.VolumeInUse, "%s", reason.New(reason.UserBlocksSwap, user, name, m.name)).
+			return api.Errorf(api.VolumeInUse, "%s", reason.New(reason.UserBlocksSwap, user, name, p.name)).
 				WithHint("to stop it, run on that node: docker stop %s", user)
 		}
 	}
 
-	slots := m.slotsUsing(name, users)
-	for _, move := range m.migrations {
+	slots := p.slotsUsing(name, users)
+	for _, move := range p.migrations {
 		if move.flow != nil && overlaps(move.VolumeGroup, name, slots) {
 			return api.Errorf(api.VolumeInUse, "%s", reason.New(reason.MoveBlocksSwap, name)).
 				WithHint("try again when the move has finished")
@@ -88,13 +88,13 @@ func (m *Manager) CheckHold(name string, users map[string]string, now time.Time)
 }
 
 // slotsUsing lists the slots of this node that mount a volume, or whose containers are among its users.
-func (m *Manager) slotsUsing(name string, users map[string]string) (slots []record.SlotKey) {
+func (p *Planner) slotsUsing(name string, users map[string]string) (slots []record.SlotKey) {
 	isVolume := func(mount api.Volume) bool { return mount.Source == name }
-	for _, jobName := range m.index.JobsMounting(name) {
-		job := m.index.Job(jobName)
-		for _, slot := range slices.Sorted(m.index.PossibleSlots(job)) {
-			task := m.index.Slot(job.Slot(slot))
-			if task != nil && task.Owner() == m.self && slices.ContainsFunc(job.Spec.NamedVolumes(slot), isVolume) {
+	for _, jobName := range p.index.JobsMounting(name) {
+		job := p.index.Job(jobName)
+		for _, slot := range slices.Sorted(p.index.PossibleSlots(job)) {
+			task := p.index.Slot(job.Slot(slot))
+			if task != nil && task.Owner() == p.self && slices.ContainsFunc(job.Spec.NamedVolumes(slot), isVolume) {
 				slots = append(slots, task.Key)
 			}
 		}
@@ -102,7 +102,7 @@ func (m *Manager) slotsUsing(name string, users map[string]string) (slots []reco
 
 	// A container can also reach the data as an earlier version of its job, by a bind mount, or as its anonymous volume.
 	ids := slices.Collect(maps.Values(users))
-	for _, container := range m.host.Listing().Containers {
+	for _, container := range p.host.Listing().Containers {
 		if slices.Contains(ids, container.ID) && !slices.Contains(slots, container.Key()) {
 			slots = append(slots, container.Key())
 		}
@@ -110,14 +110,14 @@ func (m *Manager) slotsUsing(name string, users map[string]string) (slots []reco
 	return slots
 }
 
-// Hold returns a flow that stops the tasks which use a local volume, and passes its result to done. See [Manager.CheckHold] for users.
-// Whatever the result, the caller must run [Manager.Release] afterwards. A volume can have only one hold.
-func (m *Manager) Hold(name string, users map[string]string, done func(error)) *flow.Flow {
-	return m.flow(func(f *volumeFlow) { done(f.hold(name, users)) })
+// Hold returns a flow that stops the tasks which use a local volume, and passes its result to done. See [Planner.CheckHold] for users.
+// Whatever the result, the caller must run [Planner.Release] afterwards. A volume can have only one hold.
+func (p *Planner) Hold(name string, users map[string]string, done func(error)) *flow.Flow {
+	return p.flow(func(f *volumeFlow) { done(f.hold(name, users)) })
 }
 
 func (f *volumeFlow) hold(name string, users map[string]string) error {
-	m := f.m
+	p := f.p
 	if err := f.Do(effect.List{}); err != nil {
 		return err
 	}
@@ -126,13 +126,13 @@ func (f *volumeFlow) hold(name string, users map[string]string) error {
 		return err
 	}
 
-	m.holds[name] = &hold{slots: slots}
-	if err := m.CheckHold(name, users, f.Now); err != nil {
+	p.holds[name] = &hold{slots: slots}
+	if err := p.CheckHold(name, users, f.Now); err != nil {
 		return err
 	}
 
 	// An update of the copies would save the timeline of the old directory.
-	for m.cancelReplication([]string{name}) {
+	for p.cancelReplication([]string{name}) {
 		if err := f.Do(effect.Pause{For: pollPause}); err != nil {
 			return err
 		}
@@ -144,20 +144,20 @@ func (f *volumeFlow) hold(name string, users map[string]string) error {
 	if err := f.stopAll(slots); err != nil {
 		return err
 	}
-	return m.CheckHold(name, nil, f.Now) // the lease may have ended during a slow stop
+	return p.CheckHold(name, nil, f.Now) // the lease may have ended during a slow stop
 }
 
 // lockUsers locks the slots that use a volume, including those that arrive while it waits for the others.
 func (f *volumeFlow) lockUsers(name string, users map[string]string) ([]record.SlotKey, error) {
 	for {
-		slots := f.m.slotsUsing(name, users)
+		slots := f.p.slotsUsing(name, users)
 		if err := f.lockSlots(slots); err != nil {
 			return nil, err
 		}
 
 		// Volumes that share their snapshots take turns, since the copies of all are updated together.
-		group := policy.Replicas(f.m.host.World(f.Now)).CopyGroupOf(name)
-		if slices.Equal(slots, f.m.slotsUsing(name, users)) && !f.m.isHeld(group) {
+		group := policy.Copies(f.p.host.World(f.Now)).CopyGroupOf(name)
+		if slices.Equal(slots, f.p.slotsUsing(name, users)) && !f.p.isHeld(group) {
 			return slots, nil
 		}
 
@@ -171,15 +171,15 @@ func (f *volumeFlow) lockUsers(name string, users map[string]string) ([]record.S
 // announceStop durably records why the running tasks of the slots are about to stop. Even after a crash, their exits then count neither
 // as failures nor as finished work, and services start again whatever their restart policy.
 func (f *volumeFlow) announceStop(name string, slots []record.SlotKey) error {
-	m := f.m
+	p := f.p
 	for _, key := range slots {
-		task := m.index.Slot(key)
-		job := m.index.Job(key.Job)
-		if job == nil || task == nil || task.Owner() != m.self || task.State != api.Running {
+		task := p.index.Slot(key)
+		job := p.index.Job(key.Job)
+		if job == nil || task == nil || task.Owner() != p.self || task.State != api.Running {
 			continue
 		}
 		hasExited := func(c action.Container) bool { return c.ID == task.ContainerID && c.State == runtime.Exited }
-		if slices.ContainsFunc(m.host.Listing().Containers, hasExited) {
+		if slices.ContainsFunc(p.host.Listing().Containers, hasExited) {
 			continue
 		}
 
@@ -187,7 +187,7 @@ func (f *volumeFlow) announceStop(name string, slots []record.SlotKey) error {
 		if job.Lifecycle().Batch {
 			report.State = api.Stopping // a batch task never continues in place
 		}
-		m.host.Report(report.Because(reason.New(reason.AwaitsNewData, name)), f.Now)
+		p.host.Report(report.Because(reason.New(reason.AwaitsNewData, name)), f.Now)
 		if err := f.Do(effect.Sync{Key: key.TableKey()}); err != nil {
 			return err
 		}
@@ -195,21 +195,21 @@ func (f *volumeFlow) announceStop(name string, slots []record.SlotKey) error {
 	return nil
 }
 
-// Release returns a flow that ends [Manager.Hold], so that the tasks start again. If the data was replaced, the flow also sends it to the
+// Release returns a flow that ends [Planner.Hold], so that the tasks start again. If the data was replaced, the flow also sends it to the
 // copies, and passes an error to done unless all of them have it.
-func (m *Manager) Release(name string, replaced bool, done func(error)) *flow.Flow {
-	return m.flow(func(f *volumeFlow) { done(f.release(name, replaced)) })
+func (p *Planner) Release(name string, replaced bool, done func(error)) *flow.Flow {
+	return p.flow(func(f *volumeFlow) { done(f.release(name, replaced)) })
 }
 
 func (f *volumeFlow) release(name string, replaced bool) error {
-	held := f.m.holds[name]
+	held := f.p.holds[name]
 	if held == nil {
 		return nil
 	}
-	defer delete(f.m.holds, name)
+	defer delete(f.p.holds, name)
 
 	if replaced {
-		f.m.recordNewData(name, f.Now)
+		f.p.recordNewData(name, f.Now)
 	}
 	held.mayStart = true
 	f.unlockSlots(held.slots)
@@ -221,8 +221,8 @@ func (f *volumeFlow) release(name string, replaced bool) error {
 }
 
 // recordNewData notes that a local volume has complete data, which ends any wait for a restore from a backup.
-func (m *Manager) recordNewData(name string, now time.Time) {
-	old := m.OwnRecord(name)
+func (p *Planner) recordNewData(name string, now time.Time) {
+	old := p.OwnRecord(name)
 	if !old.Exists() {
 		return
 	}
@@ -232,21 +232,21 @@ func (m *Manager) recordNewData(name string, now time.Time) {
 	next.MarkUsed()
 	next.MarkPresent()
 	if !reflect.DeepEqual(&next, old) {
-		next.Stamp = m.writer.NextStamp(old.Stamp)
-		m.host.Put(next.Record, now)
+		next.Stamp = p.writer.NextStamp(old.Stamp)
+		p.host.Put(next.Record, now)
 	}
 }
 
 // sendNewData updates the copies of a volume. It fails unless all of them have the new data, since a failover could choose any.
 func (f *volumeFlow) sendNewData(name string) error {
-	m := f.m
-	w := m.host.World(f.Now)
-	group := policy.Replicas(w).CopyGroupOf(name)
-	if len(w.ReplicaEngines(name)) == 0 || len(group.Volumes) == 0 {
+	p := f.p
+	w := p.host.World(f.Now)
+	group := policy.Copies(w).CopyGroupOf(name)
+	if len(w.CopyEngines(name)) == 0 || len(group.Volumes) == 0 {
 		return nil
 	}
 
-	state := m.ensureReplication(group, f.Now)
+	state := p.ensureReplication(group, f.Now)
 	state.VolumeGroup = group
 	state.settings = settingsOf(w, group)
 	before := maps.Clone(state.snapshotTimes)
@@ -255,11 +255,11 @@ func (f *volumeFlow) sendNewData(name string) error {
 	var longestRound time.Duration
 	for paused := time.Duration(0); ; paused += copyRetryPause {
 		began := f.Now
-		_ = f.updateReplicas(state) // the state has the outcome for each copy
+		_ = f.updateCopies(state) // the state has the outcome for each copy
 		longestRound = max(longestRound, f.Now.Sub(began))
 
-		w = m.host.World(f.Now)
-		if !m.isLocal(w.PrimaryOf(name)) {
+		w = p.host.World(f.Now)
+		if !p.isLocal(w.PrimaryOf(name)) {
 			return api.Errorf(api.CopyOutdated, "%s", reason.New(reason.FailedOverInSwap, name)).WithHint("try again")
 		}
 		outdated := nodesNotUpdated(w, name, before, state.snapshotTimes)
@@ -270,7 +270,7 @@ func (f *volumeFlow) sendNewData(name string) error {
 		mayRetry := slices.ContainsFunc(outdated, (*world.Node).Up) && paused < copyRetryTime+2*longestRound
 		if !mayRetry || f.Do(effect.Pause{For: copyRetryPause}) != nil {
 			node := outdated[0]
-			why := reason.New(reason.CopyHasOldData, name, w.NameOf(node.ID), m.causeOfStaleness(w, state, node, node.Engine()))
+			why := reason.New(reason.CopyHasOldData, name, w.NameOf(node.ID), p.causeOfStaleness(w, state, node, node.Engine()))
 			return api.Errorf(api.CopyOutdated, "%s", why).WithHint(reason.TryAwaitingCopy, name)
 		}
 	}
@@ -278,7 +278,7 @@ func (f *volumeFlow) sendNewData(name string) error {
 
 // nodesNotUpdated lists the members whose copy of a volume has received no snapshot since before. The snapshot times are by engine.
 func nodesNotUpdated(w *world.World, name string, before, now map[string]time.Time) (nodes []*world.Node) {
-	for _, engine := range w.ReplicaEngines(name) {
+	for _, engine := range w.CopyEngines(name) {
 		node := w.NodeOfEngine(engine)
 		if node != nil && node.IsMember() && !now[engine].After(before[engine]) {
 			nodes = append(nodes, node)
@@ -288,10 +288,10 @@ func nodesNotUpdated(w *world.World, name string, before, now map[string]time.Ti
 }
 
 // NodeOfSiblings returns a live node with another volume of the tasks that mount the named one, or "".
-func (m *Manager) NodeOfSiblings(name string, now time.Time) api.NodeID {
-	w := m.host.World(now)
-	for _, key := range m.slotsTiedTo(name) {
-		for _, sibling := range m.index.Job(key.Job).Spec.BindingVolumes(key.Slot) {
+func (p *Planner) NodeOfSiblings(name string, now time.Time) api.NodeID {
+	w := p.host.World(now)
+	for _, key := range p.slotsTiedTo(name) {
+		for _, sibling := range p.index.Job(key.Job).Spec.BindingVolumes(key.Slot) {
 			if primary := w.PrimaryOf(sibling); primary != nil && w.IsReachable(primary) {
 				return w.NodeOfVolume(primary)
 			}

@@ -19,19 +19,19 @@ import (
 const maxImageUses = 8
 
 // currentImages returns the value that the tasks on a volume give its field Images.
-func (m *Manager) currentImages(volume *record.Volume) []record.ImageUse {
+func (p *Planner) currentImages(volume *record.Volume) []record.ImageUse {
 	name := volume.Key.Name
 	uses := volume.Images
-	for _, jobName := range m.index.JobsMounting(name) {
-		job := m.index.Job(jobName)
-		if !m.needsRecording(job, uses) {
+	for _, jobName := range p.index.JobsMounting(name) {
+		job := p.index.Job(jobName)
+		if !p.needsRecording(job, uses) {
 			continue
 		}
 
 		// During an update, tasks of two versions can share the volume.
 		var latest *record.Assignment
 		for slot := range job.Replicas() {
-			task := m.index.Slot(job.Slot(slot))
+			task := p.index.Slot(job.Slot(slot))
 			spec := startedSpec(job, task)
 			if spec == nil || !hasSource(dataMounts(spec, slot), name) {
 				continue
@@ -40,28 +40,28 @@ func (m *Manager) currentImages(volume *record.Volume) []record.ImageUse {
 				latest = task
 			}
 		}
-		uses = m.withImageOf(uses, job, latest)
+		uses = p.withImageOf(uses, job, latest)
 	}
 	return uses
 }
 
 // recordImagesInPins records the images that run on the directories of this node.
-func (m *Manager) recordImagesInPins(w *world.World) {
+func (p *Planner) recordImagesInPins(w *world.World) {
 	var changed []*record.Pin
-	for key, pin := range m.index.Pins {
-		if pin.Removed || pin.Node != m.self || !m.index.Jobs.Has(key.Job) {
+	for key, pin := range p.index.Pins {
+		if pin.Removed || pin.Node != p.self || !p.index.Jobs.Has(key.Job) {
 			continue
 		}
-		job := m.index.Job(key.Job)
-		if !m.needsRecording(job, pin.Images) || len(job.Spec.Data()) == 0 {
+		job := p.index.Job(key.Job)
+		if !p.needsRecording(job, pin.Images) || len(job.Spec.Data()) == 0 {
 			continue
 		}
 
-		task := m.index.Slot(job.Slot(key.Slot))
-		if task == nil || task.Owner() != m.self {
+		task := p.index.Slot(job.Slot(key.Slot))
+		if task == nil || task.Owner() != p.self {
 			continue
 		}
-		if uses := m.withImageOf(pin.Images, job, task); !slices.Equal(uses, pin.Images) {
+		if uses := p.withImageOf(pin.Images, job, task); !slices.Equal(uses, pin.Images) {
 			next := *pin
 			next.Images = uses
 			changed = append(changed, &next)
@@ -73,14 +73,14 @@ func (m *Manager) recordImagesInPins(w *world.World) {
 
 	slices.SortFunc(changed, func(a, b *record.Pin) int { return cmp.Compare(a.Key.TableKey(), b.Key.TableKey()) })
 	for _, next := range changed {
-		next.Stamp = m.writer.NextStamp(next.Stamp)
-		m.host.Put(next.Record, w.Now)
+		next.Stamp = p.writer.NextStamp(next.Stamp)
+		p.host.Put(next.Record, w.Now)
 	}
 }
 
 // needsRecording reports whether the job's image belongs among the uses of its data, but is missing. Only deploys read them, so a
 // job outside all projects counts only if it runs a project's image on the data as a service. A batch job might only read the files.
-func (m *Manager) needsRecording(job *record.Job, uses []record.ImageUse) bool {
+func (p *Planner) needsRecording(job *record.Job, uses []record.ImageUse) bool {
 	if job == nil || job.Removed || !job.Spec.CanPin() {
 		return false
 	}
@@ -95,7 +95,7 @@ func (m *Manager) needsRecording(job *record.Job, uses []record.ImageUse) bool {
 
 	// A one-off command counts if it is the first to use the data, or runs another image on it while no service does.
 	outranks := func(use record.ImageUse) bool {
-		user := m.index.Job(use.Job)
+		user := p.index.Job(use.Job)
 		return use.Digest == job.Spec.Digest || user != nil && !user.Removed
 	}
 	return job.Spec.Project() != "" && !slices.ContainsFunc(known, outranks)
@@ -131,7 +131,7 @@ func dataMounts(spec *api.Job, slot int) []api.Volume {
 }
 
 // withImageOf returns the uses, updated with the image of a task of the job. The task may be nil.
-func (m *Manager) withImageOf(uses []record.ImageUse, job *record.Job, task *record.Assignment) []record.ImageUse {
+func (p *Planner) withImageOf(uses []record.ImageUse, job *record.Job, task *record.Assignment) []record.ImageUse {
 	spec := startedSpec(job, task)
 	if spec == nil || hasUse(uses, spec) {
 		return uses
@@ -140,7 +140,7 @@ func (m *Manager) withImageOf(uses []record.ImageUse, job *record.Job, task *rec
 	// The task supersedes its own job's use, and that of a removed job with the same tag, as after a rename.
 	var next []record.ImageUse
 	for i, use := range uses {
-		user := m.index.Job(use.Job)
+		user := p.index.Job(use.Job)
 		isRemoved := user == nil || user.Removed
 		isSurplus := len(uses)-i >= maxImageUses
 		isObsolete := isRemoved && (isSurplus || runtime.SameTag(use.Image, spec.Image))

@@ -32,10 +32,10 @@ func TestCurrentImages(t *testing.T) {
 		"a task's version is unknown": {[]task{{"db:0", 2}, {"db:1", 1}}, []string{"db:1"}},
 	} {
 		now := time.Unix(10, 0)
-		m := &Manager{index: index.New("a", now, nil, logrus.New())}
+		p := &Planner{index: index.New("a", now, nil, logrus.New())}
 		apply := func(r gossip.Record, err error) {
 			testkit.Must(t, err)
-			m.index.Apply(r, now)
+			p.index.Apply(r, now)
 		}
 
 		job := &record.Job{Spec: projectJob("db:2"), Previous: new(projectJob("db:1")), Stamp: gossip.Stamp{Major: 7, Minor: 2, Writer: "w"}}
@@ -54,7 +54,7 @@ func TestCurrentImages(t *testing.T) {
 		}
 
 		var got []string
-		for _, use := range m.currentImages(&record.Volume{Key: record.VolumeKey{Name: "data"}}) {
+		for _, use := range p.currentImages(&record.Volume{Key: record.VolumeKey{Name: "data"}}) {
 			got = append(got, use.Image)
 		}
 		if !slices.Equal(got, tt.want) {

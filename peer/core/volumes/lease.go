@@ -23,15 +23,15 @@ const (
 
 // fenceDeadline returns when a task's containers must be stopped unless the leases of its volumes are renewed. The
 // fence, a separate process, enforces this deadline even if the agent hangs. The zero time means no deadline.
-func (m *Manager) fenceDeadline(w *world.World, key record.SlotKey) time.Time {
+func (p *Planner) fenceDeadline(w *world.World, key record.SlotKey) time.Time {
 	var earliest time.Time
-	for _, primary := range m.leasedVolumesOf(key) {
+	for _, primary := range p.leasedVolumesOf(key) {
 		if !primary.Quorum.AllowsFailover() {
 			continue
 		}
 
 		// A working agent stops the task a full margin before the expiry (see MayWrite). The fence acts later.
-		deadline := m.leaseExpiry(w, primary).Add(-primary.Quorum.Margin() / 2)
+		deadline := p.leaseExpiry(w, primary).Add(-primary.Quorum.Margin() / 2)
 		if earliest.IsZero() || deadline.Before(earliest) {
 			earliest = deadline
 		}
@@ -43,49 +43,49 @@ func (m *Manager) fenceDeadline(w *world.World, key record.SlotKey) time.Time {
 // fence) stops the container at that time. The zero time means that the container needs no lease.
 //
 // It returns [runtime.ErrNoLease] if the container must not start, because this node's lease on the volume expired during the image pull.
-func (m *Manager) FirstLease(labels runtime.Labels, now time.Time) (time.Time, error) {
+func (p *Planner) FirstLease(labels runtime.Labels, now time.Time) (time.Time, error) {
 	key := record.SlotKey{Job: labels.Job, Incarnation: labels.Incarnation, Slot: labels.Slot}
-	if len(m.leasedVolumesOf(key)) == 0 {
+	if len(p.leasedVolumesOf(key)) == 0 {
 		return time.Time{}, nil
 	}
 
 	const isRunning = false
-	w := m.host.World(now)
-	if !m.MayWrite(w, key, isRunning) {
+	w := p.host.World(now)
+	if !p.MayWrite(w, key, isRunning) {
 		return time.Time{}, runtime.ErrNoLease
 	}
-	return m.fenceDeadline(w, key), nil
+	return p.fenceDeadline(w, key), nil
 }
 
 // dueFenceUpdates returns an action that sends new deadlines to the fence, the process that stops containers whose
 // volume leases expire. It also forgets the deadlines of containers that have exited or disappeared.
-func (m *Manager) dueFenceUpdates(w *world.World) []action.Action {
-	if m.updatingFence || w.Now.Before(m.fenceRetryAt) {
+func (p *Planner) dueFenceUpdates(w *world.World) []action.Action {
+	if p.updatingFence || w.Now.Before(p.fenceRetryAt) {
 		return nil
 	}
-	if len(m.index.Volumes) == 0 && len(m.fenceDeadlines) == 0 {
+	if len(p.index.Volumes) == 0 && len(p.fenceDeadlines) == 0 {
 		return nil
 	}
 
 	var batches []action.Lease
-	containers := m.host.Listing().Containers
+	containers := p.host.Listing().Containers
 	listed := make(map[string]bool, len(containers))
 	for _, container := range containers {
 		listed[container.ID] = true
 		if container.State == runtime.Exited {
-			delete(m.fenceDeadlines, container.ID) // it may start again, with another lease
+			delete(p.fenceDeadlines, container.ID) // it may start again, with another lease
 			continue
 		}
 
-		deadline := m.fenceDeadline(w, container.Key())
-		if m.shouldSendDeadline(container.ID, deadline, w.Now) {
+		deadline := p.fenceDeadline(w, container.Key())
+		if p.shouldSendDeadline(container.ID, deadline, w.Now) {
 			batches = addToBatch(batches, container.ID, deadline)
 		}
 	}
 
-	for id := range m.fenceDeadlines {
+	for id := range p.fenceDeadlines {
 		if !listed[id] {
-			delete(m.fenceDeadlines, id)
+			delete(p.fenceDeadlines, id)
 		}
 	}
 
@@ -97,13 +97,13 @@ func (m *Manager) dueFenceUpdates(w *world.World) []action.Action {
 
 // shouldSendDeadline reports whether a container's deadline has changed enough to notify the fence, the process that
 // stops the container at that time. The zero time means no deadline.
-func (m *Manager) shouldSendDeadline(containerID string, deadline, now time.Time) bool {
+func (p *Planner) shouldSendDeadline(containerID string, deadline, now time.Time) bool {
 	// Never send an expired deadline: after an agent restart, all leases appear expired until the voters respond.
 	if !deadline.IsZero() && !deadline.After(now) {
 		return false
 	}
 
-	previous, ok := m.fenceDeadlines[containerID]
+	previous, ok := p.fenceDeadlines[containerID]
 	if !ok {
 		return true // the container may have a lease from its start, or from an earlier agent
 	}
@@ -126,43 +126,43 @@ func addToBatch(batches []action.Lease, containerID string, deadline time.Time) 
 
 // fenceUpdateFlow returns the background operation that sends new deadlines to the fence, the process that stops
 // containers whose leases expire. Only one runs at a time, so that an old deadline never overwrites a newer one.
-func (m *Manager) fenceUpdateFlow(a action.ExtendLeases) *flow.Flow {
-	m.updatingFence = true
-	return m.flow(func(f *volumeFlow) {
+func (p *Planner) fenceUpdateFlow(a action.ExtendLeases) *flow.Flow {
+	p.updatingFence = true
+	return p.flow(func(f *volumeFlow) {
 		for _, lease := range a.Leases {
 			if err := f.Do(lease); err != nil {
-				m.fenceRetryAt = f.Now.Add(leaseRetry)
-				m.log.WithError(err).Warn("failed to extend the leases of tasks with replicated volumes, retrying")
+				p.fenceRetryAt = f.Now.Add(leaseRetry)
+				p.log.WithError(err).Warn("failed to extend the leases of tasks with replicated volumes, retrying")
 				continue
 			}
 			for _, id := range lease.Containers {
-				m.fenceDeadlines[id] = lease.Until
+				p.fenceDeadlines[id] = lease.Until
 			}
 		}
-		m.updatingFence = false
+		p.updatingFence = false
 	})
 }
 
 // allWritersFenced reports whether every local container that writes to the volume would be stopped if this node's
 // lease expired. That requires the fence, a separate process, to have a deadline for each of them.
-func (m *Manager) allWritersFenced(volume string) bool {
+func (p *Planner) allWritersFenced(volume string) bool {
 	// A task that waits for a user's choice is always busy with its check, and gets its lease only after that.
 	isStartingOrStopping := func(key record.SlotKey) bool {
-		task := m.index.Slot(key)
-		return m.host.Busy(key) && (task == nil || !task.AwaitsOverride())
+		task := p.index.Slot(key)
+		return p.host.Busy(key) && (task == nil || !task.AwaitsOverride())
 	}
-	slots := m.index.SlotsMounting(volume)
+	slots := p.index.SlotsMounting(volume)
 	if slices.ContainsFunc(slots, isStartingOrStopping) {
 		return false
 	}
 
-	for _, container := range m.host.Listing().Containers {
-		hasLease := !m.fenceDeadlines[container.ID].IsZero()
+	for _, container := range p.host.Listing().Containers {
+		hasLease := !p.fenceDeadlines[container.ID].IsZero()
 		if hasLease || container.State == runtime.Exited {
 			continue
 		}
 
-		needsLease := slices.Contains(slots, container.Key()) && len(m.leasedVolumesOf(container.Key())) > 0
+		needsLease := slices.Contains(slots, container.Key()) && len(p.leasedVolumesOf(container.Key())) > 0
 		if needsLease {
 			return false
 		}

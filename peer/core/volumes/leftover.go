@@ -11,8 +11,8 @@ import (
 
 // withLeftoverBarred adds to the removals of one volume's records the record of the leftover that
 // would take the primary's place. See [record.Volume.Superseded].
-func (m *Manager) withLeftoverBarred(removals []*record.Volume) []*record.Volume {
-	before := m.index.Volumes[removals[0].Key.Name]
+func (p *Planner) withLeftoverBarred(removals []*record.Volume) []*record.Volume {
+	before := p.index.Volumes[removals[0].Key.Name]
 	after := slices.DeleteFunc(slices.Clone(before), func(volume *record.Volume) bool {
 		return slices.ContainsFunc(removals, func(removal *record.Volume) bool { return removal.Key == volume.Key })
 	})
@@ -27,19 +27,19 @@ func (m *Manager) withLeftoverBarred(removals []*record.Volume) []*record.Volume
 
 	next := *successor
 	next.Superseded = true
-	next.Stamp = m.writer.NextStamp(successor.Stamp)
+	next.Stamp = p.writer.NextStamp(successor.Stamp)
 	return append([]*record.Volume{&next}, removals...)
 }
 
 // ForgetArrivals records that a user accepts this node's volumes, although they lack the data of
 // their last move. See [record.Volume.Arrival].
-func (m *Manager) ForgetArrivals(names []string, now time.Time) {
+func (p *Planner) ForgetArrivals(names []string, now time.Time) {
 	for _, name := range names {
-		if volume := m.primaryOf(name); m.isLocal(volume) {
+		if volume := p.primaryOf(name); p.isLocal(volume) {
 			next := *volume
 			next.Arrival = 0
-			next.Stamp = m.writer.NextStamp(volume.Stamp)
-			m.host.Put(next.Record, now)
+			next.Stamp = p.writer.NextStamp(volume.Stamp)
+			p.host.Put(next.Record, now)
 		}
 	}
 }

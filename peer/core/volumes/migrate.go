@@ -45,11 +45,11 @@ type migration struct {
 }
 
 // dueMigrations returns the migrations that should begin now, and cancels and forgets those that are no longer wanted.
-func (m *Manager) dueMigrations(w *world.World) (actions []action.Action) {
+func (p *Planner) dueMigrations(w *world.World) (actions []action.Action) {
 	wanted := map[string]bool{}
 	isWanted := func(key string) bool { return wanted[key] }
 
-	for _, move := range m.wantedMigrations(w) {
+	for _, move := range p.wantedMigrations(w) {
 		keys := move.Keys()
 		if slices.ContainsFunc(keys, isWanted) {
 			continue // another slot of the same group has already added this migration
@@ -58,8 +58,8 @@ func (m *Manager) dueMigrations(w *world.World) (actions []action.Action) {
 			wanted[key] = true
 		}
 
-		state := m.ensureMigration(move, keys)
-		if state == nil || !state.isDue(w.Now) || m.isHeld(move.VolumeGroup) {
+		state := p.ensureMigration(move, keys)
+		if state == nil || !state.isDue(w.Now) || p.isHeld(move.VolumeGroup) {
 			continue
 		}
 		if !isItsTurn(w, move) || move.To == "" && slices.ContainsFunc(move.Slots, w.AwaitsRoom) {
@@ -67,13 +67,13 @@ func (m *Manager) dueMigrations(w *world.World) (actions []action.Action) {
 		}
 
 		// Replication of the volumes has to end first.
-		wasReplicating := m.cancelReplication(move.Volumes)
+		wasReplicating := p.cancelReplication(move.Volumes)
 		if !wasReplicating {
 			actions = append(actions, move)
 		}
 	}
 
-	m.pruneMigrations(w, wanted)
+	p.pruneMigrations(w, wanted)
 	return actions
 }
 
@@ -87,13 +87,13 @@ func isItsTurn(w *world.World, move action.Migrate) bool {
 
 // ensureMigration returns the state of a migration, and creates it if necessary. The keys identify the data that moves.
 // If another migration of that data is running, it cancels that one and returns nil.
-func (m *Manager) ensureMigration(move action.Migrate, keys []string) *migration {
-	existing := m.migrations[keys[0]]
+func (p *Planner) ensureMigration(move action.Migrate, keys []string) *migration {
+	existing := p.migrations[keys[0]]
 	if existing != nil && existing.matches(move) {
 		return existing
 	}
 
-	stillRunning := m.cancelMigrations(keys)
+	stillRunning := p.cancelMigrations(keys)
 	if stillRunning {
 		return nil
 	}
@@ -104,16 +104,16 @@ func (m *Manager) ensureMigration(move action.Migrate, keys []string) *migration
 		quorums:  map[string]*record.Quorum{},
 	}
 	for _, key := range keys {
-		m.migrations[key] = state
+		p.migrations[key] = state
 	}
 	return state
 }
 
 // pruneMigrations cancels and forgets the migrations that are no longer wanted. It also checks every migration for
 // unrelated tasks that have started to use its volumes.
-func (m *Manager) pruneMigrations(w *world.World, wanted map[string]bool) {
-	for _, key := range slices.Sorted(maps.Keys(m.migrations)) {
-		state := m.migrations[key]
+func (p *Planner) pruneMigrations(w *world.World, wanted map[string]bool) {
+	for _, key := range slices.Sorted(maps.Keys(p.migrations)) {
+		state := p.migrations[key]
 		state.detectOutsideUse(w, key)
 		state.cancelIfTargetFailed(w)
 		if wanted[key] {
@@ -124,16 +124,16 @@ func (m *Manager) pruneMigrations(w *world.World, wanted map[string]bool) {
 			state.cancelUnlessCommitted()
 			continue
 		}
-		m.noteMigration(state.VolumeGroup, "", nil, w.Now) // clear the progress and the error
-		delete(m.migrations, key)
+		p.noteMigration(state.VolumeGroup, "", nil, w.Now) // clear the progress and the error
+		delete(p.migrations, key)
 	}
 }
 
 // isRequestOrphaned reports whether the jobs for which a user moved a volume are gone. The request would otherwise
 // stop and move the next job that mounts the volume.
-func (m *Manager) isRequestOrphaned(primary *record.Volume) bool {
-	return !slices.ContainsFunc(m.index.JobsMounting(primary.Key.Name), func(name string) bool {
-		incarnation := serviceIncarnation(m.index.Job(name))
+func (p *Planner) isRequestOrphaned(primary *record.Volume) bool {
+	return !slices.ContainsFunc(p.index.JobsMounting(primary.Key.Name), func(name string) bool {
+		incarnation := serviceIncarnation(p.index.Job(name))
 		return primary.MigrateFor == 0 || incarnation != 0 && incarnation <= primary.MigrateFor
 	})
 }
@@ -148,12 +148,12 @@ func serviceIncarnation(job *record.Job) int64 {
 
 // cancelRequest cancels a user's move of a local volume, unless an attempt is still ending, or this node may not know
 // all of the volume's jobs.
-func (m *Manager) cancelRequest(w *world.World, name string) {
-	if w.Stale != nil || len(m.index.UnreadableJobs) > 0 || m.migrations[name] != nil {
+func (p *Planner) cancelRequest(w *world.World, name string) {
+	if w.Stale != nil || len(p.index.UnreadableJobs) > 0 || p.migrations[name] != nil {
 		return
 	}
 
-	m.updatePrimaries(record.VolumeGroup{Volumes: []string{name}}, w.Now, func(next *record.Volume) {
+	p.updatePrimaries(record.VolumeGroup{Volumes: []string{name}}, w.Now, func(next *record.Volume) {
 		next.MigrateTo = ""
 		next.OnConflict = ""
 		next.OnUnsaved = ""
@@ -211,10 +211,10 @@ func (t *migration) matches(move action.Migrate) bool {
 
 // cancelMigrations cancels the running migrations with the given keys, unless they are already stopping their tasks. It reports whether any
 // of the migrations is still running.
-func (m *Manager) cancelMigrations(keys []string) bool {
+func (p *Planner) cancelMigrations(keys []string) bool {
 	anyRunning := false
 	for _, key := range keys {
-		state := m.migrations[key]
+		state := p.migrations[key]
 		if state != nil && state.flow != nil {
 			state.cancelUnlessCommitted()
 			anyRunning = true
@@ -224,33 +224,33 @@ func (m *Manager) cancelMigrations(keys []string) bool {
 }
 
 // wantedMigrations lists the volume groups that have to leave this node, each with its anonymous volumes.
-func (m *Manager) wantedMigrations(w *world.World) []action.Migrate {
-	if m.engine == "" {
+func (p *Planner) wantedMigrations(w *world.World) []action.Migrate {
+	if p.engine == "" {
 		return nil
 	}
 
-	all := m.namedMigrations(w)
-	all = append(all, m.anonymousMigrations(w, all)...)
+	all := p.namedMigrations(w)
+	all = append(all, p.anonymousMigrations(w, all)...)
 	for i := range all {
-		all[i].Anonymous = m.anonymousIn(w, all[i].Slots)
+		all[i].Anonymous = p.anonymousIn(w, all[i].Slots)
 	}
 	return all
 }
 
 // namedMigrations lists the groups of named volumes that must leave this node. Moves requested by users come first. If the node is draining
 // or leaving, they are followed by every other group that a job needs.
-func (m *Manager) namedMigrations(w *world.World) []action.Migrate {
-	moves := m.requestedMigrations(w)
-	if w.Node(m.self).IsEvacuating() && !m.host.AbandonsTasks(w.Now) {
-		moves = append(moves, m.drainMigrations(w)...)
+func (p *Planner) namedMigrations(w *world.World) []action.Migrate {
+	moves := p.requestedMigrations(w)
+	if w.Node(p.self).IsEvacuating() && !p.host.AbandonsTasks(w.Now) {
+		moves = append(moves, p.drainMigrations(w)...)
 	}
 	return moves
 }
 
 // requestedMigrations lists the local volume groups that users have asked to move, and cancels orphaned requests.
-func (m *Manager) requestedMigrations(w *world.World) (moves []action.Migrate) {
+func (p *Planner) requestedMigrations(w *world.World) (moves []action.Migrate) {
 	var requested []string
-	for key, volume := range m.index.VolumeRecords {
+	for key, volume := range p.index.VolumeRecords {
 		if volume.MigrateTo != "" {
 			requested = append(requested, key.Name)
 		}
@@ -258,12 +258,12 @@ func (m *Manager) requestedMigrations(w *world.World) (moves []action.Migrate) {
 	slices.Sort(requested)
 
 	for _, name := range slices.Compact(requested) {
-		primary := m.primaryOf(name)
-		if !m.isLocal(primary) || primary.MigrateTo == "" || !slices.Contains(policy.Moves(w).Senders(primary), m.self) {
+		primary := p.primaryOf(name)
+		if !p.isLocal(primary) || primary.MigrateTo == "" || !slices.Contains(policy.Moves(w).Senders(primary), p.self) {
 			continue
 		}
-		if m.isRequestOrphaned(primary) {
-			m.cancelRequest(w, name)
+		if p.isRequestOrphaned(primary) {
+			p.cancelRequest(w, name)
 			continue
 		}
 
@@ -276,13 +276,13 @@ func (m *Manager) requestedMigrations(w *world.World) (moves []action.Migrate) {
 }
 
 // drainMigrations lists the volume groups that this node has to send away when it drains. They have no target yet.
-func (m *Manager) drainMigrations(w *world.World) (moves []action.Migrate) {
-	for _, primary := range policy.Moves(w).NeededOn(m.self) {
+func (p *Planner) drainMigrations(w *world.World) (moves []action.Migrate) {
+	for _, primary := range policy.Moves(w).NeededOn(p.self) {
 		group := policy.Moves(w).GroupAt(primary)
 		if len(group.Volumes) == 0 {
 			continue
 		}
-		if slices.Contains(policy.Moves(w).Senders(primary), m.self) && shouldTryMigration(w, group) {
+		if slices.Contains(policy.Moves(w).Senders(primary), p.self) && shouldTryMigration(w, group) {
 			moves = append(moves, action.Migrate{VolumeGroup: group})
 		}
 	}
@@ -309,21 +309,21 @@ func shouldTryMigration(w *world.World, group record.VolumeGroup) bool {
 
 // prepareTargetAuction prepares to ask other nodes whether they could run all tasks of a migration. The auction is a
 // dry run, and starts nothing. It returns a reason if there is no node to ask.
-func (m *Manager) prepareTargetAuction(move action.Migrate, now time.Time) (bidding.Lot, *reason.Reason) {
-	combined, slot := m.index.CombinedJob(move.Slots)
-	w := m.host.World(now)
+func (p *Planner) prepareTargetAuction(move action.Migrate, now time.Time) (bidding.Lot, *reason.Reason) {
+	combined, slot := p.index.CombinedJob(move.Slots)
+	w := p.host.World(now)
 	for _, key := range move.Slots {
-		pin := w.ActivePin(m.index.Job(key.Job), key)
+		pin := w.ActivePin(p.index.Job(key.Job), key)
 		if pin != nil && pin.Node == move.To {
 			// The slot's host directories are on the target, which overrides constraints and pools.
 			combined.Spec.Constraints = []string{"node.id==" + string(move.To)}
 		}
 	}
 
-	state := m.migrations[move.Keys()[0]]
+	state := p.migrations[move.Keys()[0]]
 	var notApart []api.NotAsked
 	isCandidate := func(node *world.Node) bool {
-		if !m.isPossibleTarget(move, state, node) {
+		if !p.isPossibleTarget(move, state, node) {
 			return false
 		}
 		why := whyMoveNotApart(w, move, node.ID)
@@ -332,7 +332,7 @@ func (m *Manager) prepareTargetAuction(move action.Migrate, now time.Time) (bidd
 		}
 		return why == nil
 	}
-	lot, hasCandidates := m.host.DryLot(combined, slot, "to move it with its data", now, isCandidate)
+	lot, hasCandidates := p.host.DryLot(combined, slot, "to move it with its data", now, isCandidate)
 	slices.SortFunc(notApart, func(a, b api.NotAsked) int { return cmp.Compare(a.NodeName, b.NodeName) })
 	if hasCandidates {
 		lot.NotAsked = append(lot.NotAsked, notApart...)
@@ -349,7 +349,7 @@ func (m *Manager) prepareTargetAuction(move action.Migrate, now time.Time) (bidd
 }
 
 // isPossibleTarget reports whether the node may be asked to receive a migrating group.
-func (m *Manager) isPossibleTarget(move action.Migrate, state *migration, node *world.Node) bool {
+func (p *Planner) isPossibleTarget(move action.Migrate, state *migration, node *world.Node) bool {
 	if move.To != "" && node.ID != move.To {
 		return false
 	}
@@ -359,11 +359,11 @@ func (m *Manager) isPossibleTarget(move action.Migrate, state *migration, node *
 	if !node.CanMigrate() || state.excluded[node.ID] {
 		return false
 	}
-	if node.Engine() != m.engine {
+	if node.Engine() != p.engine {
 		return true
 	}
 
 	// Only anonymous volumes can move within an engine, because they belong to a node.
 	onlyAnonymous := len(move.Volumes) == 0
-	return onlyAnonymous && node.ID != m.self
+	return onlyAnonymous && node.ID != p.self
 }

@@ -21,9 +21,9 @@ import (
 const maxFailedTransfers = 3
 
 // anonymousIn returns the subset of the slots whose anonymous volumes this node must send when they move.
-func (m *Manager) anonymousIn(w *world.World, slots []record.SlotKey) (out []record.SlotKey) {
+func (p *Planner) anonymousIn(w *world.World, slots []record.SlotKey) (out []record.SlotKey) {
 	for _, key := range slots {
-		if set := policy.Anonymous(w).VolumesToSendAhead(m.jobOf(key), key); set != nil && set.Node == m.self {
+		if set := policy.Anonymous(w).VolumesToSendAhead(p.jobOf(key), key); set != nil && set.Node == p.self {
 			out = append(out, key)
 		}
 	}
@@ -31,26 +31,26 @@ func (m *Manager) anonymousIn(w *world.World, slots []record.SlotKey) (out []rec
 }
 
 // jobOf returns the version of the job that the slot should run, or nil.
-func (m *Manager) jobOf(k record.SlotKey) *record.Job {
-	return m.index.Job(k.Job).VersionForSlot(k.Slot)
+func (p *Planner) jobOf(k record.SlotKey) *record.Job {
+	return p.index.Job(k.Job).VersionForSlot(k.Slot)
 }
 
 // anonymousMigrations lists the migrations needed for anonymous volumes on this node. It skips the slots in the given
 // migrations of named volumes, which carry anonymous volumes along.
-func (m *Manager) anonymousMigrations(w *world.World, named []action.Migrate) (moves []action.Migrate) {
+func (p *Planner) anonymousMigrations(w *world.World, named []action.Migrate) (moves []action.Migrate) {
 	if w.Stale != nil {
 		return nil
 	}
 
-	for _, key := range policy.Anonymous(w).SlotsOn(m.self) {
+	for _, key := range policy.Anonymous(w).SlotsOn(p.self) {
 		if includesSlot(named, key) {
 			continue
 		}
 
-		job := m.jobOf(key)
-		move, wanted := m.anonymousMigrationFor(w, job, key, w.MountedAnonymous(job, key))
+		job := p.jobOf(key)
+		move, wanted := p.anonymousMigrationFor(w, job, key, w.MountedAnonymous(job, key))
 		if !wanted {
-			m.setTransferStatus(key, transferStatus{}, w.Now) // clear the errors of earlier attempts
+			p.setTransferStatus(key, transferStatus{}, w.Now) // clear the errors of earlier attempts
 			continue
 		}
 
@@ -61,8 +61,8 @@ func (m *Manager) anonymousMigrations(w *world.World, named []action.Migrate) (m
 			continue // the task must not be interrupted
 		}
 
-		leftEngine := m.engine
-		if OnEngineOf(w, move.To, m.self) {
+		leftEngine := p.engine
+		if OnEngineOf(w, move.To, p.self) {
 			leftEngine = "" // named volumes stay where they are, and so do their other tasks
 		}
 		move.VolumeGroup = policy.Moves(w).GroupFrom([]record.SlotKey{key}, leftEngine)
@@ -78,10 +78,10 @@ func includesSlot(moves []action.Migrate, key record.SlotKey) bool {
 
 // anonymousMigrationFor decides whether a task's anonymous volumes should leave this node, and where they should go.
 // The caller adds the tasks and volumes to the returned action. An empty target means any suitable node.
-func (m *Manager) anonymousMigrationFor(w *world.World, job *record.Job, key record.SlotKey, set *record.AnonymousSet) (action.Migrate, bool) {
+func (p *Planner) anonymousMigrationFor(w *world.World, job *record.Job, key record.SlotKey, set *record.AnonymousSet) (action.Migrate, bool) {
 	requiredNode, mustLeave := policy.Anonymous(w).MustLeave(job, key, set)
 	if requiredNode != "" {
-		canRunHere := slices.Contains(w.Holders(job, key).Nodes, m.self)
+		canRunHere := slices.Contains(w.Holders(job, key).Nodes, p.self)
 		return action.Migrate{To: requiredNode, Forced: !canRunHere}, true
 	}
 	if w.Holders(job, key) != nil {
@@ -91,13 +91,13 @@ func (m *Manager) anonymousMigrationFor(w *world.World, job *record.Job, key rec
 		return action.Migrate{To: set.MoveTo}, true // a user requested the move
 	}
 
-	shouldLeave := mustLeave || w.ShouldSendForFault(job, key) || m.needsOtherNode(w, job, key, set)
+	shouldLeave := mustLeave || w.ShouldSendForFault(job, key) || p.needsOtherNode(w, job, key, set)
 	return action.Migrate{}, shouldLeave
 }
 
 // needsOtherNode reports whether a task is due to start or be updated, but cannot do so on this node. Its anonymous
 // volumes should then move elsewhere.
-func (m *Manager) needsOtherNode(w *world.World, job *record.Job, key record.SlotKey, set *record.AnonymousSet) bool {
+func (p *Planner) needsOtherNode(w *world.World, job *record.Job, key record.SlotKey, set *record.AnonymousSet) bool {
 	task := w.AssignmentOf(key)
 	unserved := w.Condition(job, key) == world.Unserved
 	needsNewTask := unserved || awaitsUpdate(job, task)
@@ -107,11 +107,11 @@ func (m *Manager) needsOtherNode(w *world.World, job *record.Job, key record.Slo
 
 	// A start may fail for a local reason, such as a port in use by another program. But a volume that the image
 	// declares with VOLUME may be too large to move on suspicion.
-	if unserved && m.isSecondFailedStart(task) && !set.HasImageVolume() {
+	if unserved && p.isSecondFailedStart(task) && !set.HasImageVolume() {
 		return true
 	}
 
-	refusal := m.host.Refusal(job, key.Slot, w.Now)
+	refusal := p.host.Refusal(job, key.Slot, w.Now)
 	return refusal != nil && isLastingRefusal(refusal.Code)
 }
 
@@ -125,8 +125,8 @@ func awaitsUpdate(job *record.Job, task *record.Assignment) bool {
 
 // isSecondFailedStart reports whether the task, which may be nil, failed to start here as its slot's second failure.
 // Later failures do not count: if the next node fails too, the job is at fault and its data should not keep moving.
-func (m *Manager) isSecondFailedStart(task *record.Assignment) bool {
-	if task == nil || task.Owner() != m.self {
+func (p *Planner) isSecondFailedStart(task *record.Assignment) bool {
+	if task == nil || task.Owner() != p.self {
 		return false
 	}
 	failedToStart := task.State == api.Failed && task.StartedAt.IsZero()
@@ -149,14 +149,14 @@ func (e transferError) Unwrap() error { return e.error }
 
 // classifyStartError decides whether an error that keeps a migration from starting counts as a failed transfer. If so,
 // it wraps the error in a [transferError]. After several of those, a task moves without its anonymous volumes.
-func (m *Manager) classifyStartError(move action.Migrate, err error, now time.Time) error {
+func (p *Planner) classifyStartError(move action.Migrate, err error, now time.Time) error {
 	if len(move.Volumes) > 0 {
 		return err
 	}
 
-	w := m.host.World(now)
+	w := p.host.World(now)
 	for _, key := range move.Slots {
-		if policy.Moves(w).IsRunningAtMostOnce(m.jobOf(key), key) {
+		if policy.Moves(w).IsRunningAtMostOnce(p.jobOf(key), key) {
 			return err // this obstacle disappears when the task exits
 		}
 	}
@@ -164,8 +164,8 @@ func (m *Manager) classifyStartError(move action.Migrate, err error, now time.Ti
 }
 
 // noteTransferError stores a migration's error in the records of its anonymous volumes. If the transfer itself keeps failing,
-// [Manager.mayAbandon] decides whether the tasks move without those volumes.
-func (m *Manager) noteTransferError(move action.Migrate, state *migration, err error, now time.Time) {
+// [Planner.mayAbandon] decides whether the tasks move without those volumes.
+func (p *Planner) noteTransferError(move action.Migrate, state *migration, err error, now time.Time) {
 	transferFailed := errors.As(err, new(transferError))
 	if transferFailed {
 		state.failedTransfers++
@@ -178,8 +178,8 @@ func (m *Manager) noteTransferError(move action.Migrate, state *migration, err e
 
 	keepsFailing := isPermanent || state.failedTransfers >= maxFailedTransfers
 	for _, key := range move.Anonymous {
-		w := m.host.World(now)
-		set := w.MountedAnonymous(m.jobOf(key), key)
+		w := p.host.World(now)
+		set := w.MountedAnonymous(p.jobOf(key), key)
 		if set == nil {
 			continue
 		}
@@ -187,20 +187,20 @@ func (m *Manager) noteTransferError(move action.Migrate, state *migration, err e
 		status := transferStatus{
 			message:    reason.Cut(reason.FromError(err).String(), maxStatusText),
 			inTransfer: transferFailed,
-			abandoned:  keepsFailing && m.mayAbandon(w, move, key, set, isPermanent),
+			abandoned:  keepsFailing && p.mayAbandon(w, move, key, set, isPermanent),
 		}
-		m.setTransferStatus(key, status, now)
+		p.setTransferStatus(key, status, now)
 	}
 }
 
 // mayAbandon reports whether the slot's task may move without its anonymous volumes if they cannot be transferred.
 // The failure is permanent if this agent has no access to the files of volumes.
-func (m *Manager) mayAbandon(w *world.World, move action.Migrate, key record.SlotKey, set *record.AnonymousSet, permanent bool) bool {
-	job := m.jobOf(key)
+func (p *Planner) mayAbandon(w *world.World, move action.Migrate, key record.SlotKey, set *record.AnonymousSet, permanent bool) bool {
+	job := p.jobOf(key)
 	if userChoseTarget(move) || w.AnonymousDatabase(job, key) != nil {
 		return false
 	}
-	if w.Node(m.self).IsEvacuating() {
+	if w.Node(p.self).IsEvacuating() {
 		return true
 	}
 
@@ -229,9 +229,9 @@ type transferStatus struct {
 }
 
 // setTransferStatus writes the status to the record of a slot's anonymous volumes, if this node stores them.
-func (m *Manager) setTransferStatus(key record.SlotKey, status transferStatus, now time.Time) {
-	old := m.index.Anonymous[key.PinKey()]
-	if !old.Exists() || old.Node != m.self {
+func (p *Planner) setTransferStatus(key record.SlotKey, status transferStatus, now time.Time) {
+	old := p.index.Anonymous[key.PinKey()]
+	if !old.Exists() || old.Node != p.self {
 		return
 	}
 	if old.Error == status.message && old.GivenUp == status.abandoned {
@@ -242,6 +242,6 @@ func (m *Manager) setTransferStatus(key record.SlotKey, status transferStatus, n
 	next.Error = status.message
 	next.TransferFails = status.inTransfer
 	next.GivenUp = status.abandoned
-	next.Stamp = m.writer.NextStamp(old.Stamp)
-	m.host.Put(next.Record, now)
+	next.Stamp = p.writer.NextStamp(old.Stamp)
+	p.host.Put(next.Record, now)
 }

@@ -27,17 +27,17 @@ type anonymousTransfer struct {
 // inspectAnonymous prepares the transfer of a migration's anonymous volumes, and checks which of them still exist. It fails if this node
 // cannot read them.
 func (f *volumeFlow) inspectAnonymous(move action.Migrate) (*anonymousTransfer, error) {
-	w := f.m.host.World(f.Now)
+	w := f.p.host.World(f.Now)
 	transfer := &anonymousTransfer{sets: map[record.SlotKey]*record.AnonymousSet{}}
 
 	var names []string
 	for _, key := range move.Anonymous {
-		if set := w.MountedAnonymous(f.m.jobOf(key), key); set != nil {
+		if set := w.MountedAnonymous(f.p.jobOf(key), key); set != nil {
 			transfer.sets[key] = set
 			names = append(names, namesToSend(set)...)
 		}
 	}
-	if len(names) == 0 || OnEngineOf(w, move.To, f.m.self) {
+	if len(names) == 0 || OnEngineOf(w, move.To, f.p.self) {
 		return transfer, nil
 	}
 
@@ -64,14 +64,14 @@ func namesToSend(set *record.AnonymousSet) (names []string) {
 }
 
 // plan chooses the names that the anonymous volumes will have on the target, and builds the effect that sends them.
-func (tr *anonymousTransfer) plan(m *Manager, move action.Migrate, state *migration, target api.NodeID, now time.Time) {
-	w := m.host.World(now)
-	sharesEngine := w.Node(target).Engine() == m.engine // if so, the target already has the volumes
+func (tr *anonymousTransfer) plan(p *Planner, move action.Migrate, state *migration, target api.NodeID, now time.Time) {
+	w := p.host.World(now)
+	sharesEngine := w.Node(target).Engine() == p.engine // if so, the target already has the volumes
 	mayKeepNames := !state.nameTaken
 
 	// Start with an effect that sends no volumes.
-	send := m.newSendRequest(move.VolumeGroup, nil, target, now)
-	send.HasReplicas = false
+	send := p.newSendRequest(move.VolumeGroup, nil, target, now)
+	send.HasCopies = false
 	send.Outdated = nil
 	send.Unnamed = map[string]runtime.TaskVolume{}
 
@@ -92,7 +92,7 @@ func (tr *anonymousTransfer) plan(m *Manager, move action.Migrate, state *migrat
 					onTarget.Name = set.LastStranded(target, volume.Path)
 				}
 			} else if !sharesEngine {
-				onTarget = m.addToTransfer(w, send, key, set, volume, mayKeepNames)
+				onTarget = p.addToTransfer(w, send, key, set, volume, mayKeepNames)
 			}
 			tr.moved[key] = append(tr.moved[key], onTarget)
 		}
@@ -110,21 +110,21 @@ func (tr *anonymousTransfer) hasData(set *record.AnonymousSet, volume record.Ano
 
 // addToTransfer adds one of the slot's anonymous volumes to the transfer. It returns the volume as it will be recorded
 // on the target, under either its current name or a generated one.
-func (m *Manager) addToTransfer(
+func (p *Planner) addToTransfer(
 	w *world.World, send *effect.MigrateVolumes, key record.SlotKey,
 	set *record.AnonymousSet, volume record.AnonymousVolume, mayKeepName bool,
 ) record.AnonymousVolume {
 	targetKey := record.VolumeKey{Name: volume.Name, Engine: w.Node(send.To).Engine()}
-	send.Volumes[volume.Name] = m.index.NextVolumeIncarnation(targetKey, w.Now)
-	if m.isUsedBySibling(key, volume.Name) {
+	send.Volumes[volume.Name] = p.index.NextVolumeIncarnation(targetKey, w.Now)
+	if p.isUsedBySibling(key, volume.Name) {
 		send.InUse = append(send.InUse, volume.Name)
 	}
 
 	// Only the job's first task can keep a volume's name.
 	ownsName := volume.Named && key.Slot == 0
-	if mayKeepName && ownsName && m.isNameFree(w, targetKey) {
+	if mayKeepName && ownsName && p.isNameFree(w, targetKey) {
 		// The target sets aside any old data that it has under this name.
-		if m.index.Volume(targetKey).Exists() {
+		if p.index.Volume(targetKey).Exists() {
 			send.Outdated = append(send.Outdated, volume.Name)
 		}
 		return volume
@@ -138,17 +138,17 @@ func (m *Manager) addToTransfer(
 }
 
 // isNameFree reports whether no slot uses the volume, either as an anonymous volume on that engine or by name.
-func (m *Manager) isNameFree(w *world.World, key record.VolumeKey) bool {
+func (p *Planner) isNameFree(w *world.World, key record.VolumeKey) bool {
 	_, _, usedAnonymously := policy.Anonymous(w).SlotWith(key.Name, key.Engine)
-	return !usedAnonymously && len(m.index.SlotsMounting(key.Name)) == 0
+	return !usedAnonymously && len(p.index.SlotsMounting(key.Name)) == 0
 }
 
 // isUsedBySibling reports whether another slot of the same job also uses the named anonymous volume on this node.
 // Containers that releases up to 0.5.0 have created for a service on one node have the same volume.
-func (m *Manager) isUsedBySibling(key record.SlotKey, name string) bool {
-	for other, set := range m.index.Anonymous {
+func (p *Planner) isUsedBySibling(key record.SlotKey, name string) bool {
+	for other, set := range p.index.Anonymous {
 		isSibling := other.Job == key.Job && other.Slot != key.Slot
-		if !isSibling || set.Node != m.self {
+		if !isSibling || set.Node != p.self {
 			continue
 		}
 
@@ -170,7 +170,7 @@ func (f *volumeFlow) sendAnonymous(transfer *anonymousTransfer, state *migration
 	}
 
 	err := f.Do(call) // stores its results in call.Unprepared and call.Existing
-	targetName := f.m.host.World(f.Now).NameOf(call.To)
+	targetName := f.p.host.World(f.Now).NameOf(call.To)
 	if err != nil {
 		state.lastFailedTarget = call.To
 		if call.Unprepared {
@@ -196,8 +196,8 @@ func (tr *anonymousTransfer) markLastPass() {
 }
 
 // handoverRecords returns the records that hand the anonymous volumes over to the target.
-func (tr *anonymousTransfer) handoverRecords(m *Manager, move action.Migrate, target api.Node, now time.Time) ([]gossip.Record, error) {
-	w := m.host.World(now)
+func (tr *anonymousTransfer) handoverRecords(p *Planner, move action.Migrate, target api.Node, now time.Time) ([]gossip.Record, error) {
+	w := p.host.World(now)
 	var volumes []*record.Volume
 	var encodedSets []gossip.Record
 
@@ -206,9 +206,9 @@ func (tr *anonymousTransfer) handoverRecords(m *Manager, move action.Migrate, ta
 			continue
 		}
 
-		volumes = append(volumes, tr.primaryRecords(m, w, key, target)...)
+		volumes = append(volumes, tr.primaryRecords(p, w, key, target)...)
 
-		set := m.anonymousHandoverRecord(w, key, tr.moved[key], target.ID)
+		set := p.anonymousHandoverRecord(w, key, tr.moved[key], target.ID)
 		set.Stranded = withMissing(set.Stranded, tr.sets[key], tr.lost, now)
 		encoded, err := set.Record(now)
 		if err != nil {
@@ -223,7 +223,7 @@ func (tr *anonymousTransfer) handoverRecords(m *Manager, move action.Migrate, ta
 
 // primaryRecords returns the records that show the target as the new location in the volume list. Only anonymous
 // volumes that kept their names in the transfer appear in that list.
-func (tr *anonymousTransfer) primaryRecords(m *Manager, w *world.World, key record.SlotKey, target api.Node) (records []*record.Volume) {
+func (tr *anonymousTransfer) primaryRecords(p *Planner, w *world.World, key record.SlotKey, target api.Node) (records []*record.Volume) {
 	if tr.request == nil {
 		return nil // nothing was sent
 	}
@@ -234,7 +234,7 @@ func (tr *anonymousTransfer) primaryRecords(m *Manager, w *world.World, key reco
 		}
 		primary := w.PrimaryOf(volume.Name)
 		incarnation := tr.request.Incarnations[volume.Name]
-		records = append(records, m.recordsForMove(w, volume.Name, primary, target, incarnation)...)
+		records = append(records, p.recordsForMove(w, volume.Name, primary, target, incarnation)...)
 	}
 	return records
 }
@@ -256,10 +256,10 @@ func checkUnchanged(w *world.World, move action.Migrate, job *record.Job, key re
 }
 
 // anonymousHandoverRecord returns the record that assigns the slot's anonymous volumes to the target node.
-func (m *Manager) anonymousHandoverRecord(
+func (p *Planner) anonymousHandoverRecord(
 	w *world.World, key record.SlotKey, volumes []record.AnonymousVolume, target api.NodeID,
 ) *record.AnonymousSet {
-	old := m.index.Anonymous[key.PinKey()]
+	old := p.index.Anonymous[key.PinKey()]
 	next := &record.AnonymousSet{
 		Node:        target,
 		Engine:      w.Node(target).Engine(),
@@ -267,7 +267,7 @@ func (m *Manager) anonymousHandoverRecord(
 		Incarnation: key.Incarnation,
 		Volumes:     volumes,
 		Key:         old.Key,
-		Stamp:       m.writer.FirstStamp(takeoverStampMajor(old, key.Incarnation)),
+		Stamp:       p.writer.FirstStamp(takeoverStampMajor(old, key.Incarnation)),
 	}
 	if task := w.AssignmentOf(key); task != nil {
 		next.Epoch = task.RunEpoch()

@@ -19,14 +19,14 @@ import (
 // handOver runs the final phase of a migration. It switches off automatic failover, stops the tasks, and then calls
 // switchPrimary. That callback must make the target the primary.
 func (f *volumeFlow) handOver(move action.Migrate, state *migration, target api.NodeID, switchPrimary func() error) error {
-	m := f.m
-	if current := m.migrations[move.Keys()[0]]; current != state {
+	p := f.p
+	if current := p.migrations[move.Keys()[0]]; current != state {
 		return errors.New("the move was canceled")
 	}
-	if !isItsTurn(m.host.World(f.Now), move) {
+	if !isItsTurn(p.host.World(f.Now), move) {
 		return errNotItsTurn
 	}
-	if err := m.checkHandover(m.host.World(f.Now), move, target, &anonymousTransfer{}); err != nil {
+	if err := p.checkHandover(p.host.World(f.Now), move, target, &anonymousTransfer{}); err != nil {
 		return err
 	}
 	if err := f.dissolveQuorums(move.VolumeGroup, state); err != nil {
@@ -34,8 +34,8 @@ func (f *volumeFlow) handOver(move action.Migrate, state *migration, target api.
 	}
 
 	state.committed = true
-	progress := "to " + m.host.World(f.Now).NameOf(target) + ": stopping the task to finish the move"
-	m.noteMigration(move.VolumeGroup, progress, nil, f.Now)
+	progress := "to " + p.host.World(f.Now).NameOf(target) + ": stopping the task to finish the move"
+	p.noteMigration(move.VolumeGroup, progress, nil, f.Now)
 
 	if err := f.lockSlots(move.Slots); err != nil {
 		return err
@@ -58,7 +58,7 @@ func (f *volumeFlow) checkWriters(move action.Migrate, sent *effect.MigrateVolum
 	}
 
 	for _, writer := range sent.Writers {
-		willStop := slices.ContainsFunc(f.m.host.Listing().Containers, func(container action.Container) bool {
+		willStop := slices.ContainsFunc(f.p.host.Listing().Containers, func(container action.Container) bool {
 			return container.ID == writer.ID && slices.Contains(move.Slots, container.Key())
 		})
 		if !willStop {
@@ -73,7 +73,7 @@ func (f *volumeFlow) checkWriters(move action.Migrate, sent *effect.MigrateVolum
 func (f *volumeFlow) dissolveQuorums(group record.VolumeGroup, state *migration) error {
 	// Save the quorums, so that the new primary can inherit them.
 	for _, name := range group.Volumes {
-		primary := f.m.primaryOf(name)
+		primary := f.p.primaryOf(name)
 		if primary != nil && primary.Quorum.StopsPartitionedPrimary() {
 			state.quorums[name] = primary.Quorum
 		}
@@ -87,7 +87,7 @@ func (f *volumeFlow) dissolveQuorums(group record.VolumeGroup, state *migration)
 // stopAndSwitch stops the tasks of a migrating group, and then calls switchPrimary. The slots must be locked.
 func (f *volumeFlow) stopAndSwitch(move action.Migrate, switchPrimary func() error) error {
 	// Check again, because a task that runs at most once may have started.
-	if err := f.m.checkMigration(move, f.Now); err != nil {
+	if err := f.p.checkMigration(move, f.Now); err != nil {
 		return err
 	}
 	if err := f.stopAll(move.Slots); err != nil {
@@ -100,7 +100,7 @@ func (f *volumeFlow) stopAndSwitch(move action.Migrate, switchPrimary func() err
 // start or stop. On success, the caller must call unlockSlots.
 func (f *volumeFlow) lockSlots(slots []record.SlotKey) error {
 	deadline := f.Now.Add(handoverWait)
-	for slices.ContainsFunc(slots, f.m.host.Busy) {
+	for slices.ContainsFunc(slots, f.p.host.Busy) {
 		if !f.Now.Before(deadline) {
 			return errors.New("timed out waiting for the volume's tasks to start or stop")
 		}
@@ -110,7 +110,7 @@ func (f *volumeFlow) lockSlots(slots []record.SlotKey) error {
 	}
 
 	for _, key := range slots {
-		f.m.host.BeginWork(key)
+		f.p.host.BeginWork(key)
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func (f *volumeFlow) lockSlots(slots []record.SlotKey) error {
 func (f *volumeFlow) unlockSlots(slots []record.SlotKey) {
 	_ = f.Do(effect.List{}) // refresh the container list before the reconciler sees these slots again
 	for _, key := range slots {
-		f.m.host.EndWork(key)
+		f.p.host.EndWork(key)
 	}
 }
 
@@ -129,11 +129,11 @@ func (f *volumeFlow) stopAll(slots []record.SlotKey) error {
 		return err
 	}
 
-	for _, container := range slices.Clone(f.m.host.Listing().Containers) {
+	for _, container := range slices.Clone(f.p.host.Listing().Containers) {
 		if container.State == runtime.Exited || !slices.Contains(slots, container.Key()) {
 			continue
 		}
-		err := f.m.host.Stop(f.Flow, container)
+		err := f.p.host.Stop(f.Flow, container)
 		if err != nil && !errors.Is(err, runtime.ErrNotFound) {
 			return fmt.Errorf("failed to stop %s: %w", container.Labels.Task(), err)
 		}
@@ -147,23 +147,23 @@ type recordsFunc func(w *world.World, primary *record.Volume, target api.Node) [
 // recordHandover records the target as the new owner of the group's named and anonymous volumes, and reports the local
 // tasks as stopped.
 func (f *volumeFlow) recordHandover(move action.Migrate, targetID api.NodeID, anonymous *anonymousTransfer, recordsFor recordsFunc) error {
-	m := f.m
-	w := m.host.World(f.Now)
+	p := f.p
+	w := p.host.World(f.Now)
 	target := api.Node{ID: targetID, Name: w.NameOf(targetID)}
 
 	// A canceled write has an unknown outcome, so the flow must not be canceled before or during it.
-	state := m.migrations[move.Keys()[0]]
+	state := p.migrations[move.Keys()[0]]
 	state.awaitedTarget = ""
 	if state.targetErr != nil {
 		return state.targetErr
 	}
 
-	if err := m.checkHandover(w, move, targetID, anonymous); err != nil {
+	if err := p.checkHandover(w, move, targetID, anonymous); err != nil {
 		return err
 	}
 
-	named := m.namedHandoverRecords(w, move.VolumeGroup, target, recordsFor)
-	encodedAnonymous, err := anonymous.handoverRecords(m, move, target, f.Now)
+	named := p.namedHandoverRecords(w, move.VolumeGroup, target, recordsFor)
+	encodedAnonymous, err := anonymous.handoverRecords(p, move, target, f.Now)
 	if err != nil {
 		return err
 	}
@@ -173,35 +173,35 @@ func (f *volumeFlow) recordHandover(move action.Migrate, targetID api.NodeID, an
 	}
 
 	for key := range anonymous.sets {
-		delete(m.unsentContainers, key.PinKey())
+		delete(p.unsentContainers, key.PinKey())
 	}
 
 	// The local table decides the outcome. Once it names the new node, the handover stands even if Store failed.
 	_, storeErr := f.Store(append(encodedAnonymous, encodedNamed...)...)
-	if m.stillOwnsAny(move, anonymous) {
+	if p.stillOwnsAny(move, anonymous) {
 		return errors.Join(errors.New("failed to record the new location of the volumes"), storeErr)
 	}
 
 	for _, key := range move.Slots {
-		m.reportMoved(key, target.Name, f.Now)
+		p.reportMoved(key, target.Name, f.Now)
 	}
 	return nil
 }
 
 // checkHandover returns an error if the target, the volumes or their users have changed in a way that
 // rules out the handover.
-func (m *Manager) checkHandover(w *world.World, move action.Migrate, target api.NodeID, anonymous *anonymousTransfer) error {
+func (p *Planner) checkHandover(w *world.World, move action.Migrate, target api.NodeID, anonymous *anonymousTransfer) error {
 	// A target that leaves may be gone before it hears of the volumes.
 	if isLeaving(w.Node(target)) {
 		return fmt.Errorf("target node %s is leaving the cluster", w.NameOf(target))
 	}
 
 	for _, name := range move.Volumes {
-		if !m.isLocal(w.PrimaryOf(name)) {
+		if !p.isLocal(w.PrimaryOf(name)) {
 			return errors.New("the volume was moved by another operation")
 		}
 
-		state := m.migrations[name]
+		state := p.migrations[name]
 		state.detectOutsideUse(w, name)
 		if state.outsideUseErr != nil {
 			return state.outsideUseErr
@@ -213,7 +213,7 @@ func (m *Manager) checkHandover(w *world.World, move action.Migrate, target api.
 		if sent == nil {
 			continue
 		}
-		if err := checkUnchanged(w, move, m.jobOf(key), key, sent); err != nil {
+		if err := checkUnchanged(w, move, p.jobOf(key), key, sent); err != nil {
 			return err
 		}
 	}
@@ -226,27 +226,27 @@ func isLeaving(target *world.Node) bool {
 }
 
 // namedHandoverRecords returns the records that hand a group's named volumes over to the target.
-func (m *Manager) namedHandoverRecords(w *world.World, group record.VolumeGroup, target api.Node, recordsFor recordsFunc) []*record.Volume {
-	all := m.recordsForUnmade(w, group.VolumesWithoutData, target)
+func (p *Planner) namedHandoverRecords(w *world.World, group record.VolumeGroup, target api.Node, recordsFor recordsFunc) []*record.Volume {
+	all := p.recordsForUnmade(w, group.VolumesWithoutData, target)
 	for _, name := range group.Volumes {
 		records := recordsFor(w, w.PrimaryOf(name), target)
-		m.inheritQuorum(newPrimaryIn(records), target.ID)
+		p.inheritQuorum(newPrimaryIn(records), target.ID)
 		all = append(all, records...)
 	}
 	return all
 }
 
 // stillOwnsAny reports whether the table still lists this node as the owner of any volume that the migration has sent.
-func (m *Manager) stillOwnsAny(move action.Migrate, anonymous *anonymousTransfer) bool {
+func (p *Planner) stillOwnsAny(move action.Migrate, anonymous *anonymousTransfer) bool {
 	for key := range anonymous.sets {
-		set := m.index.Anonymous[key.PinKey()]
-		if set.Exists() && set.Node == m.self {
+		set := p.index.Anonymous[key.PinKey()]
+		if set.Exists() && set.Node == p.self {
 			return true
 		}
 	}
 
 	for _, name := range move.Volumes {
-		if m.isLocal(m.primaryOf(name)) {
+		if p.isLocal(p.primaryOf(name)) {
 			return true
 		}
 	}
@@ -254,15 +254,15 @@ func (m *Manager) stillOwnsAny(move action.Migrate, anonymous *anonymousTransfer
 }
 
 // reportMoved reports the slot's local task as stopped because its data has moved to the target node.
-func (m *Manager) reportMoved(key record.SlotKey, targetName string, now time.Time) {
-	task := m.index.Slot(key)
+func (p *Planner) reportMoved(key record.SlotKey, targetName string, now time.Time) {
+	task := p.index.Slot(key)
 	if task == nil {
 		return
 	}
 
-	job := m.index.Job(key.Job)
+	job := p.index.Job(key.Job)
 	isService := job != nil && !job.Lifecycle().Batch
-	m.host.UpdateSlot(key, task.Epoch(), now, func(next *record.Assignment) {
+	p.host.UpdateSlot(key, task.Epoch(), now, func(next *record.Assignment) {
 		next.OldInstance = nil
 		next.Restores = next.ReadinessToRestore(job)
 		if isService && !next.IsUpToDate(job) {
@@ -270,7 +270,7 @@ func (m *Manager) reportMoved(key record.SlotKey, targetName string, now time.Ti
 		}
 	})
 
-	m.host.Report(action.Report{
+	p.host.Report(action.Report{
 		Key:    key,
 		Epoch:  task.Epoch(),
 		State:  api.Stopped,
@@ -281,8 +281,8 @@ func (m *Manager) reportMoved(key record.SlotKey, targetName string, now time.Ti
 // inheritQuorum gives a migrated volume the same voters as before the move, so that it can fail over from the start.
 // The new primary would need a few seconds to set up its own voters, and could not do so if it were cut off in the
 // meantime.
-func (m *Manager) inheritQuorum(newPrimary *record.Volume, target api.NodeID) {
-	state := m.migrations[newPrimary.Key.Name]
+func (p *Planner) inheritQuorum(newPrimary *record.Volume, target api.NodeID) {
+	state := p.migrations[newPrimary.Key.Name]
 	if state == nil || newPrimary.MayBeEmpty {
 		return
 	}

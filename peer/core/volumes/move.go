@@ -20,8 +20,8 @@ const maxOldDataNodes = 16
 
 // Move returns the records that tie the slot to the target node, or that free it to run anywhere if the target is the zero Node. It
 // transfers no data: the task starts with whatever its new node has. It returns no records if nothing changes.
-func (m *Manager) Move(key record.SlotKey, target api.Node, now time.Time) ([]gossip.Record, error) {
-	return m.MoveToReplica(key, target, Promoted{}, now)
+func (p *Planner) Move(key record.SlotKey, target api.Node, now time.Time) ([]gossip.Record, error) {
+	return p.MoveToCopy(key, target, Promoted{}, now)
 }
 
 // Promoted describes the copies that a node has turned into plain volumes for a user's move.
@@ -41,30 +41,30 @@ type Promoted struct {
 	// Present lists the primaries that the node is known to have. They are not marked as possibly empty, so they are still copied.
 	Present []string
 
-	// WrittenPriorities, if not nil, receives the priority that MoveToReplica gives each new primary. A caller that retries passes the same map.
+	// WrittenPriorities, if not nil, receives the priority that MoveToCopy gives each new primary. A caller that retries passes the same map.
 	// Otherwise the retry would count as a second move, which would let the task start with an empty volume.
 	WrittenPriorities map[string]int
 }
 
-// MoveToReplica returns the records that move a task to a node that kept copies of its volumes. That node has already
-// converted the copies listed in promoted into regular volumes. All other data is treated as in [Manager.Move].
-func (m *Manager) MoveToReplica(key record.SlotKey, target api.Node, promoted Promoted, now time.Time) ([]gossip.Record, error) {
-	w := m.host.World(now)
+// MoveToCopy returns the records that move a task to a node that kept copies of its volumes. That node has already
+// converted the copies listed in promoted into regular volumes. All other data is treated as in [Planner.Move].
+func (p *Planner) MoveToCopy(key record.SlotKey, target api.Node, promoted Promoted, now time.Time) ([]gossip.Record, error) {
+	w := p.host.World(now)
 	if WaitsOn(w, key, target.ID) {
-		return m.moveHere(key, w.AssignmentOf(key), target, now)
+		return p.moveHere(key, w.AssignmentOf(key), target, now)
 	}
 
-	job := m.index.Job(key.Job)
+	job := p.index.Job(key.Job)
 	if err := checkMovable(w, job, key, target.ID); err != nil {
 		return nil, err
 	}
 
-	records, err := m.moveVolumes(w, job, key, target, promoted, now)
+	records, err := p.moveVolumes(w, job, key, target, promoted, now)
 	if err != nil {
 		return records, err
 	}
 
-	if set := m.recordWithoutDatabase(w, key, target.ID); set != nil {
+	if set := p.recordWithoutDatabase(w, key, target.ID); set != nil {
 		encoded, err := set.Record(now)
 		if err != nil {
 			return nil, err
@@ -72,7 +72,7 @@ func (m *Manager) MoveToReplica(key record.SlotKey, target api.Node, promoted Pr
 		records = append(records, encoded)
 	}
 
-	pin := m.pinAfterMove(w, job, key, target)
+	pin := p.pinAfterMove(w, job, key, target)
 	if pin == nil {
 		return records, nil
 	}
@@ -149,7 +149,7 @@ func hasLiveData(w *world.World, job *record.Job, key record.SlotKey, dataNodes 
 
 // pinAfterMove returns a task's pin as it should be after a move to the target, or nil if it does not change. The pin
 // is the record of which node has the task's host directories.
-func (m *Manager) pinAfterMove(w *world.World, job *record.Job, key record.SlotKey, target api.Node) *record.Pin {
+func (p *Planner) pinAfterMove(w *world.World, job *record.Job, key record.SlotKey, target api.Node) *record.Pin {
 	old := w.PinRecord(key.PinKey())
 	if old == nil || old.Node == target.ID {
 		return nil
@@ -163,7 +163,7 @@ func (m *Manager) pinAfterMove(w *world.World, job *record.Job, key record.SlotK
 		NodeName:   target.Name,
 		LeftBehind: oldDataAfterMove(old, target.ID, w.Now),
 		Key:        old.Key,
-		Stamp:      m.writer.FirstStamp(old.Stamp.Major + 1),
+		Stamp:      p.writer.FirstStamp(old.Stamp.Major + 1),
 	}
 	if target.ID != "" {
 		next.Sources = job.Spec.Data()
@@ -212,7 +212,7 @@ func oldDataAfterMove(pin *record.Pin, target api.NodeID, now time.Time) []recor
 
 // moveVolumes returns the records that make the target the primary of the slot's volumes. If the target is the zero Node, the volumes are
 // abandoned on all nodes.
-func (m *Manager) moveVolumes(
+func (p *Planner) moveVolumes(
 	w *world.World, job *record.Job, key record.SlotKey, target api.Node, promoted Promoted, now time.Time,
 ) ([]gossip.Record, error) {
 	names, err := volumesToMove(w, job, key, target, promoted)
@@ -239,7 +239,7 @@ func (m *Manager) moveVolumes(
 			continue
 		}
 
-		records := m.recordsForUserMove(w, name, primary, target, promoted)
+		records := p.recordsForUserMove(w, name, primary, target, promoted)
 		if hasTarget {
 			promoted.noteNewPrimary(newPrimaryIn(records))
 		}
@@ -269,17 +269,17 @@ func volumesToMove(w *world.World, job *record.Job, key record.SlotKey, target a
 // recordsForUserMove returns the records that make the target, which a user chose, the primary of one volume. If the target has promoted
 // its copy of the volume, the task starts with that copy's data. Otherwise it starts with the target's own volume of that name, which may
 // be empty. Neither case sends data to the target.
-func (m *Manager) recordsForUserMove(
+func (p *Planner) recordsForUserMove(
 	w *world.World, name string, primary *record.Volume, target api.Node, promoted Promoted,
 ) []*record.Volume {
 	engine := w.Node(target.ID).Engine()
 	snapshotTime, wasPromoted := promoted.SnapshotTimes[name]
-	if !wasPromoted || !m.index.HasReplica(name, engine) {
-		return m.recordsForMove(w, name, primary, target, notMigrated)
+	if !wasPromoted || !p.index.HasCopy(name, engine) {
+		return p.recordsForMove(w, name, primary, target, notMigrated)
 	}
 
-	replica := m.index.Volume(record.VolumeKey{Name: name, Engine: engine})
-	records := m.recordsForPromotion(w, primary, replica, target, snapshotTime)
+	volumeCopy := p.index.Volume(record.VolumeKey{Name: name, Engine: engine})
+	records := p.recordsForPromotion(w, primary, volumeCopy, target, snapshotTime)
 	// The target may be only an intermediate stop. If NextTarget is set, a separate migration then sends the volume on to that node.
 	newPrimaryIn(records).MigrateTo = promoted.NextTarget
 	newPrimaryIn(records).OnConflict = promoted.OnConflict[name]
@@ -364,19 +364,19 @@ func WaitsOn(w *world.World, key record.SlotKey, node api.NodeID) bool {
 
 // EndWait returns the records that let a task start on the node on which it waits, or none if the wait is over. The node may act on
 // the first try of a write, and the retry must not become a move that allows empty volumes.
-func (m *Manager) EndWait(key record.SlotKey, target api.Node, now time.Time) ([]gossip.Record, error) {
-	w := m.host.World(now)
+func (p *Planner) EndWait(key record.SlotKey, target api.Node, now time.Time) ([]gossip.Record, error) {
+	w := p.host.World(now)
 	if !WaitsOn(w, key, target.ID) {
 		return nil, nil
 	}
-	return m.moveHere(key, w.AssignmentOf(key), target, now)
+	return p.moveHere(key, w.AssignmentOf(key), target, now)
 }
 
 // moveHere handles a move to the node on which the slot is already waiting. It returns a pin that lets the task start with whatever data
 // is there.
-func (m *Manager) moveHere(key record.SlotKey, task *record.Assignment, target api.Node, now time.Time) ([]gossip.Record, error) {
+func (p *Planner) moveHere(key record.SlotKey, task *record.Assignment, target api.Node, now time.Time) ([]gossip.Record, error) {
 	next := &record.Pin{Node: target.ID, NodeName: target.Name, Key: key.PinKey()}
-	if old := m.index.Pins[key.PinKey()]; old != nil {
+	if old := p.index.Pins[key.PinKey()]; old != nil {
 		*next = *old
 	}
 
@@ -391,7 +391,7 @@ func (m *Manager) moveHere(key record.SlotKey, task *record.Assignment, target a
 	if task.AwaitsDisk() {
 		next.Override = record.OverrideDisk
 	}
-	next.Stamp = gossip.Stamp{Major: next.Stamp.Major + 1, Mid: record.PinMid(key, task.Epoch()), Minor: 1, Writer: string(m.writer)}
+	next.Stamp = gossip.Stamp{Major: next.Stamp.Major + 1, Mid: record.PinMid(key, task.Epoch()), Minor: 1, Writer: string(p.writer)}
 	r, err := next.Record(now)
 	return []gossip.Record{r}, err
 }

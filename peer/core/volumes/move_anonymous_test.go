@@ -27,10 +27,10 @@ func TestMoveWithoutAnonymousDatabase(t *testing.T) {
 		"not a database server": {image: "web", target: "b"},
 	} {
 		now := time.Unix(10, 0)
-		m := &Manager{index: index.New("b", now, nil, testkit.Quiet())}
+		p := &Planner{index: index.New("b", now, nil, testkit.Quiet())}
 		apply := func(r gossip.Record, err error) {
 			testkit.Must(t, err)
-			m.index.Apply(r, now)
+			p.index.Apply(r, now)
 		}
 
 		stamp := gossip.Stamp{Major: 7, Minor: 1, Writer: "w"}
@@ -48,7 +48,7 @@ func TestMoveWithoutAnonymousDatabase(t *testing.T) {
 			AssignmentOf:    func(record.SlotKey) *record.Assignment { return nil },
 			AnonymousRecord: func(record.PinKey) *record.AnonymousSet { return set },
 		}
-		got := m.recordWithoutDatabase(w, job.Slot(0), tt.target)
+		got := p.recordWithoutDatabase(w, job.Slot(0), tt.target)
 		if got == nil {
 			if tt.wantNode != "" {
 				t.Errorf("%s: got no record, want one for node %s", name, tt.wantNode)

@@ -33,12 +33,12 @@ func MustCarry(w *world.World, key record.SlotKey, volume string) bool {
 func DescribeLostSnapshots(w *world.World, names []string, node api.NodeID) string {
 	var messages []string
 	for _, name := range names {
-		if !w.Index.HasReplica(name, w.Node(node).Engine()) {
+		if !w.Index.HasCopy(name, w.Node(node).Engine()) {
 			continue
 		}
 
 		code := reason.DeletesSnapshots
-		if copies := ReplicaNodes(w, []string{name}); len(copies) == 1 {
+		if copies := CopyNodes(w, []string{name}); len(copies) == 1 {
 			code = reason.DeletesAllSnapshots
 		}
 		messages = append(messages, reason.New(code, name, w.NameOf(node)).String())
@@ -125,7 +125,7 @@ func DescribeLeftovers(w *world.World, names []string, target api.NodeID) string
 
 		if dir != "" {
 			messages = append(messages, reason.New(reason.LeavesOldDirectory, dir, source).String())
-		} else if !onTarget.IsReplica() { // otherwise the old volume becomes a copy
+		} else if !onTarget.IsCopy() { // otherwise the old volume becomes a copy
 			messages = append(messages, reason.New(reason.LeavesOldVolume, name, source).String())
 		}
 	}

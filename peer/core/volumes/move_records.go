@@ -18,10 +18,10 @@ const notMigrated = -1
 // primary may be nil.
 //
 // The incarnation identifies the volume that received the data on the target. It is notMigrated if no data was sent.
-func (m *Manager) recordsForMove(
+func (p *Planner) recordsForMove(
 	w *world.World, name string, oldPrimary *record.Volume, target api.Node, incarnation int64,
 ) []*record.Volume {
-	records := m.supersededRecords(w, name, oldPrimary, target.ID)
+	records := p.supersededRecords(w, name, oldPrimary, target.ID)
 	if target.ID == "" {
 		return records // without a target, the volume is abandoned on all nodes
 	}
@@ -29,7 +29,7 @@ func (m *Manager) recordsForMove(
 	// The existing records are sorted by priority, and the new primary must outrank them all.
 	highestPriority := max(0, w.Volumes(name)[0].Priority)
 	key := record.VolumeKey{Name: name, Engine: w.Node(target.ID).Engine()}
-	newPrimary := m.primaryRecord(key, target, highestPriority+1, w.Now)
+	newPrimary := p.primaryRecord(key, target, highestPriority+1, w.Now)
 
 	hasData := incarnation != notMigrated
 	if hasData {
@@ -55,14 +55,14 @@ func newPrimaryIn(records []*record.Volume) *record.Volume { return records[len(
 
 // supersededRecords returns the updated records of the data that a move leaves behind. That is normally just the old
 // primary. An empty target abandons the volume, which also changes its records on all other nodes.
-func (m *Manager) supersededRecords(w *world.World, name string, oldPrimary *record.Volume, target api.NodeID) (records []*record.Volume) {
+func (p *Planner) supersededRecords(w *world.World, name string, oldPrimary *record.Volume, target api.NodeID) (records []*record.Volume) {
 	targetKey := record.VolumeKey{Name: name, Engine: w.Node(target).Engine()}
 	for _, volume := range w.Volumes(name) {
 		if volume.Key == targetKey {
 			continue
 		}
 
-		next := m.supersededRecord(volume, oldPrimary, target, w.Now)
+		next := p.supersededRecord(volume, oldPrimary, target, w.Now)
 		justAbandoned := !volume.OnNetworkStorage && next.Priority != volume.Priority
 		if volume == oldPrimary || justAbandoned {
 			records = append(records, next)
@@ -73,14 +73,14 @@ func (m *Manager) supersededRecords(w *world.World, name string, oldPrimary *rec
 
 // supersededRecord returns the updated record of a volume that stays behind when its tasks move to the target. An empty
 // target abandons the volume's data.
-func (m *Manager) supersededRecord(volume, oldPrimary *record.Volume, target api.NodeID, now time.Time) *record.Volume {
+func (p *Planner) supersededRecord(volume, oldPrimary *record.Volume, target api.NodeID, now time.Time) *record.Volume {
 	if volume.AwaitsRestore() {
-		return m.writer.MarkDataDeleted(volume) // the move ends a restored cluster's wait for the volume
+		return p.writer.MarkDataDeleted(volume) // the move ends a restored cluster's wait for the volume
 	}
 
 	// Quorum is kept, in case the old primary receives this record before the new primary's.
 	next := *volume
-	next.Stamp = m.writer.NextStamp(volume.Stamp)
+	next.Stamp = p.writer.NextStamp(volume.Stamp)
 	next.MigrateTo = ""
 	next.OnConflict = ""
 	next.OnUnsaved = ""
@@ -98,10 +98,10 @@ func (m *Manager) supersededRecord(volume, oldPrimary *record.Volume, target api
 }
 
 // recordsForUnmade returns the records that reassign volumes without data to the target.
-func (m *Manager) recordsForUnmade(w *world.World, names []string, target api.Node) (records []*record.Volume) {
+func (p *Planner) recordsForUnmade(w *world.World, names []string, target api.Node) (records []*record.Volume) {
 	for _, name := range names {
 		if primary := w.PrimaryOf(name); primary != nil {
-			records = append(records, m.recordsForMove(w, name, primary, target, notMigrated)...)
+			records = append(records, p.recordsForMove(w, name, primary, target, notMigrated)...)
 		}
 	}
 	return records
@@ -109,10 +109,10 @@ func (m *Manager) recordsForUnmade(w *world.World, names []string, target api.No
 
 // recordsForPromotion returns the records that swap the roles of a volume's primary and its copy on the target. The
 // copy becomes the primary, and the old primary is told to become a copy. The old primary may be nil.
-func (m *Manager) recordsForPromotion(
+func (p *Planner) recordsForPromotion(
 	w *world.World, oldPrimary, promoted *record.Volume, target api.Node, snapshotTime time.Time,
 ) []*record.Volume {
-	records := m.recordsForMove(w, promoted.Key.Name, oldPrimary, target, promoted.Incarnation)
+	records := p.recordsForMove(w, promoted.Key.Name, oldPrimary, target, promoted.Incarnation)
 	if oldPrimary == nil || oldPrimary.AwaitsRestore() {
 		return records // there is no primary to demote
 	}
@@ -140,22 +140,22 @@ func (m *Manager) recordsForPromotion(
 
 // primaryRecord returns a record that makes the volume on the node's engine the primary, with the given priority. If the engine does not
 // have the volume, tasks will start with an empty one.
-func (m *Manager) primaryRecord(key record.VolumeKey, node api.Node, priority int, now time.Time) *record.Volume {
+func (p *Planner) primaryRecord(key record.VolumeKey, node api.Node, priority int, now time.Time) *record.Volume {
 	var next record.Volume
-	if old := m.index.Volume(key); old.Exists() {
+	if old := p.index.Volume(key); old.Exists() {
 		next = *old
-		next.Stamp = m.writer.NextStamp(old.Stamp)
+		next.Stamp = p.writer.NextStamp(old.Stamp)
 	} else {
-		next = record.Volume{Node: node.ID, NodeName: node.Name, Key: key, Stamp: m.firstStamp(key, now)}
+		next = record.Volume{Node: node.ID, NodeName: node.Name, Key: key, Stamp: p.firstStamp(key, now)}
 	}
 
-	next.InheritProjectAndOrigin(m.index.Volumes[key.Name])
+	next.InheritProjectAndOrigin(p.index.Volumes[key.Name])
 	next.Promote(priority)
 	return &next
 }
 
 // firstStamp returns the stamp for the first record of a new volume.
-func (m *Manager) firstStamp(key record.VolumeKey, now time.Time) gossip.Stamp {
-	incarnation := m.index.NextVolumeIncarnation(key, now)
-	return m.writer.FirstStamp(uint64(incarnation))
+func (p *Planner) firstStamp(key record.VolumeKey, now time.Time) gossip.Stamp {
+	incarnation := p.index.NextVolumeIncarnation(key, now)
+	return p.writer.FirstStamp(uint64(incarnation))
 }

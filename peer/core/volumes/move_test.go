@@ -128,7 +128,7 @@ func TestMoveThatIsWrittenAgainIsOneMove(t *testing.T) {
 	k, to := c.Table.Job("db").Slot(0), api.Node{ID: nodetest.ID("n2"), Name: "n2"}
 	taken := volumes.Promoted{SnapshotTimes: map[string]time.Time{"data": c.Now}, WrittenPriorities: map[string]int{}}
 	for _, want := range []int{2, 0} {
-		recs, err := c.Volumes.MoveToReplica(k, to, taken, c.Now)
+		recs, err := c.Volumes.MoveToCopy(k, to, taken, c.Now)
 		if err != nil || len(recs) != want {
 			t.Fatalf("got %d records, %v; want %d", len(recs), err, want)
 		}

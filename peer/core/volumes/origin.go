@@ -34,25 +34,25 @@ func originFor(spec *api.Job, mount api.Volume) string {
 
 // setOwner fills in the project and origin of a new volume record. Values in the volume's existing records take precedence over the values
 // of the job that it was created for.
-func (m *Manager) setOwner(volume *record.Volume, created CreatedVolume) {
-	others := m.index.Volumes[created.Source]
+func (p *Planner) setOwner(volume *record.Volume, created CreatedVolume) {
+	others := p.index.Volumes[created.Source]
 	if len(others) == 0 {
 		volume.Origin = created.Origin
 	}
 
 	volume.InheritProjectAndOrigin(slices.Concat(others, []*record.Volume{volume}))
-	volume.Project = cmp.Or(m.index.ProjectOfVolume(created.Source), created.Project)
+	volume.Project = cmp.Or(p.index.ProjectOfVolume(created.Source), created.Project)
 }
 
 // fillInMissingOrigins records the owner of this node's volumes that have none yet. Such a volume belongs to the
 // Compose project that used it first, once a service of that project declares it.
-func (m *Manager) fillInMissingOrigins(w *world.World) {
+func (p *Planner) fillInMissingOrigins(w *world.World) {
 	var names []string
-	for key, volume := range m.index.VolumeRecords {
-		if key.Engine != m.engine || !volume.IsOriginal() {
+	for key, volume := range p.index.VolumeRecords {
+		if key.Engine != p.engine || !volume.IsOriginal() {
 			continue
 		}
-		if volume.Origin == "" && m.isDeclaredByProject(w, volume) {
+		if volume.Origin == "" && p.isDeclaredByProject(w, volume) {
 			names = append(names, key.Name)
 		}
 	}
@@ -60,8 +60,8 @@ func (m *Manager) fillInMissingOrigins(w *world.World) {
 	slices.Sort(names)
 	for _, name := range names {
 		group := record.VolumeGroup{Volumes: []string{name}}
-		m.updatePrimaries(group, w.Now, func(primary *record.Volume) {
-			primary.InheritProjectAndOrigin(m.index.Volumes[name]) // another record of the volume may have the origin
+		p.updatePrimaries(group, w.Now, func(primary *record.Volume) {
+			primary.InheritProjectAndOrigin(p.index.Volumes[name]) // another record of the volume may have the origin
 			if primary.Origin == "" {
 				primary.Origin = api.OriginProject
 			}
@@ -71,30 +71,30 @@ func (m *Manager) fillInMissingOrigins(w *world.World) {
 
 // recordUses copies into the records of this node's volumes what a deletion or a later deploy has to know about their jobs, which are
 // gone by then.
-func (m *Manager) recordUses(w *world.World) {
-	for _, next := range m.changedUses() {
-		mayWrite := next.Quorum == nil || m.holdsLeases(w, []string{next.Key.Name})
-		if mayWrite && m.manages(w, next) && w.IsCaughtUp() {
-			next.Stamp = m.writer.NextStamp(next.Stamp)
-			m.host.Put(next.Record, w.Now)
+func (p *Planner) recordUses(w *world.World) {
+	for _, next := range p.changedUses() {
+		mayWrite := next.Quorum == nil || p.holdsLeases(w, []string{next.Key.Name})
+		if mayWrite && p.manages(w, next) && w.IsCaughtUp() {
+			next.Stamp = p.writer.NextStamp(next.Stamp)
+			p.host.Put(next.Record, w.Now)
 		}
 	}
 }
 
-// changedUses returns the records that [Manager.recordUses] has to write, with their old stamps and sorted by name.
-func (m *Manager) changedUses() (changed []*record.Volume) {
-	for key, volume := range m.index.VolumeRecords {
-		if key.Engine != m.engine || !volume.Exists() {
+// changedUses returns the records that [Planner.recordUses] has to write, with their old stamps and sorted by name.
+func (p *Planner) changedUses() (changed []*record.Volume) {
+	for key, volume := range p.index.VolumeRecords {
+		if key.Engine != p.engine || !volume.Exists() {
 			continue
 		}
 
-		isPrimary := volume == m.primaryOf(key.Name)
+		isPrimary := volume == p.primaryOf(key.Name)
 		scratch, deployedFrom, images := volume.Scratch, volume.DeployedFrom, volume.Images
 		if volume.Scratch || isPrimary && volume.Project != "" {
-			scratch, deployedFrom = m.currentUse(volume)
+			scratch, deployedFrom = p.currentUse(volume)
 		}
 		if isPrimary || volume.OnNetworkStorage {
-			images = m.currentImages(volume)
+			images = p.currentImages(volume)
 		}
 
 		if scratch != volume.Scratch || deployedFrom != volume.DeployedFrom || !slices.Equal(images, volume.Images) {
@@ -111,13 +111,13 @@ func (m *Manager) changedUses() (changed []*record.Volume) {
 }
 
 // currentUse returns the values that the jobs of a volume give its fields Scratch and DeployedFrom.
-func (m *Manager) currentUse(volume *record.Volume) (scratch bool, deployedFrom string) {
+func (p *Planner) currentUse(volume *record.Volume) (scratch bool, deployedFrom string) {
 	name := volume.Key.Name
 	scratch = volume.Scratch
 
 	var origins []string
-	for _, job := range m.index.JobsMounting(name) {
-		spec := &m.index.Job(job).Spec
+	for _, job := range p.index.JobsMounting(name) {
+		spec := &p.index.Job(job).Spec
 		scratch = scratch && spec.IsScratchVolume(name)
 		if origin := spec.Labels[api.LabelOrigin]; origin != "" && spec.WritesVolume(name) && spec.DeclaresVolume(name) {
 			origins = append(origins, origin)
@@ -132,18 +132,18 @@ func (m *Manager) currentUse(volume *record.Volume) (scratch bool, deployedFrom 
 
 // isDeclaredByProject reports whether the volume is a primary that this node manages, and a job in the volume's
 // recorded project declares it. It returns false while this node's view is stale.
-func (m *Manager) isDeclaredByProject(w *world.World, volume *record.Volume) bool {
+func (p *Planner) isDeclaredByProject(w *world.World, volume *record.Volume) bool {
 	name := volume.Key.Name
-	project := m.index.ProjectOfVolume(name)
-	if project == "" || volume != m.primaryOf(name) {
+	project := p.index.ProjectOfVolume(name)
+	if project == "" || volume != p.primaryOf(name) {
 		return false
 	}
-	return m.projectDeclares(project, name) && m.manages(w, volume) && w.IsCaughtUp()
+	return p.projectDeclares(project, name) && p.manages(w, volume) && w.IsCaughtUp()
 }
 
 // projectDeclares reports whether any job of the project declares the volume.
-func (m *Manager) projectDeclares(project, volume string) bool {
-	for _, job := range m.index.Find(index.ByProject, project) {
+func (p *Planner) projectDeclares(project, volume string) bool {
+	for _, job := range p.index.Find(index.ByProject, project) {
 		if job.Spec.DeclaresVolume(volume) {
 			return true
 		}

@@ -20,7 +20,7 @@ type OtherClusters struct {
 
 // WhyUsedByOtherCluster returns a reason if this node must not touch a mount's data because another cluster on the same engine uses it.
 // Otherwise it returns nil.
-func (m *Manager) WhyUsedByOtherCluster(mount runtime.Mount, others OtherClusters) *reason.Reason {
+func (p *Planner) WhyUsedByOtherCluster(mount runtime.Mount, others OtherClusters) *reason.Reason {
 	source := cmp.Or(mount.Volume, mount.Path)
 	collides := func(other runtime.Mount) bool { return collide(mount, other) }
 
@@ -31,12 +31,12 @@ func (m *Manager) WhyUsedByOtherCluster(mount runtime.Mount, others OtherCluster
 		}
 		if container.Running {
 			detail := reason.New(reason.OtherClusterRuns, container.Name, container.Cluster, source)
-			return reason.New(reason.FormerHasData, m.name, detail)
+			return reason.New(reason.FormerHasData, p.name, detail)
 		}
 		pastUsers = append(pastUsers, container.Cluster)
 	}
 
-	if m.hasAdopted(mount.Volume) {
+	if p.hasAdopted(mount.Volume) {
 		return nil // this cluster already owns the volume
 	}
 
@@ -44,7 +44,7 @@ func (m *Manager) WhyUsedByOtherCluster(mount runtime.Mount, others OtherCluster
 	for _, agent := range others.Agents {
 		if mount.Exists || slices.Contains(pastUsers, agent.Cluster) {
 			detail := reason.New(reason.OtherClusterAgent, source, agent.Cluster, agent.DataDir)
-			return reason.New(reason.FormerHasData, m.name, detail)
+			return reason.New(reason.FormerHasData, p.name, detail)
 		}
 	}
 	return nil
@@ -52,8 +52,8 @@ func (m *Manager) WhyUsedByOtherCluster(mount runtime.Mount, others OtherCluster
 
 // hasAdopted reports whether this cluster has created or adopted the named volume on this node's engine. A record written by a user's move
 // alone does not count.
-func (m *Manager) hasAdopted(name string) bool {
-	local := m.OwnRecord(name)
+func (p *Planner) hasAdopted(name string) bool {
+	local := p.OwnRecord(name)
 	if local == nil {
 		return false
 	}

@@ -28,7 +28,7 @@ func WhyFormerClusterRuns(cluster string, agentDirs, tasks []string) *reason.Rea
 // ForeignUse describes whether other clusters use a volume or directory. The zero value means that none does.
 type ForeignUse struct {
 	FormerCluster error          // why the former cluster may still use the engine, see [WhyFormerClusterRuns]
-	OtherCluster  *reason.Reason // see [Manager.WhyUsedByOtherCluster]
+	OtherCluster  *reason.Reason // see [Planner.WhyUsedByOtherCluster]
 	LookupErr     error          // why OtherCluster could not be determined
 }
 
@@ -61,14 +61,14 @@ func ExclusiveMounts(mounts []api.Volume) []api.Volume {
 type LocalVolume struct {
 	Name      string         // of the volume
 	Node      string         // the name of the node
-	Record    *record.Volume // see [Manager.OwnRecord]
+	Record    *record.Volume // see [Planner.OwnRecord]
 	Restored  bool           // the cluster was restored from a backup
 	TableLost bool           // the node has lost its table
 }
 
-// ShouldFillFromReplica reports whether an empty volume should be filled from the copy stored beside it, and whether a damaged copy is
+// ShouldFillFromCopy reports whether an empty volume should be filled from the copy stored beside it, and whether a damaged copy is
 // acceptable. This recovers a primary whose disk was rolled back to a time when it was a copy.
-func (l LocalVolume) ShouldFillFromReplica() (whole, damaged bool) {
+func (l LocalVolume) ShouldFillFromCopy() (whole, damaged bool) {
 	r := l.Record
 	if !r.IsOriginal() || r.TasksMovedAway() {
 		return false, false

@@ -94,11 +94,11 @@ func TestRevives(t *testing.T) {
 		{"no record", nil, false, false},
 		{"primary", &record.Volume{}, true, false},
 		{"chosen by a person", &record.Volume{MayBeEmpty: true}, true, true},
-		{"replica", &record.Volume{Replica: true}, false, false},
+		{"replica", &record.Volume{Copy: true}, false, false},
 		{"removed", &record.Volume{Removed: true}, false, false},
 		{"left behind", &record.Volume{LeftAt: time.Unix(1, 0)}, false, false},
 	} {
-		whole, damaged := LocalVolume{Record: tt.record}.ShouldFillFromReplica()
+		whole, damaged := LocalVolume{Record: tt.record}.ShouldFillFromCopy()
 		if whole != tt.whole || damaged != tt.damaged {
 			t.Errorf("%s: got %t, %t, want %t, %t", tt.name, whole, damaged, tt.whole, tt.damaged)
 		}
@@ -116,7 +116,7 @@ func TestMayReplace(t *testing.T) {
 		{"not restored", LocalVolume{}, SomeData, nil},
 		{"empty", LocalVolume{Restored: true}, NoData, nil},
 		{"former data", LocalVolume{Restored: true}, SomeData, inTheWay},
-		{"former replica", LocalVolume{Restored: true}, OnlyReplica, inTheWay},
+		{"former replica", LocalVolume{Restored: true}, OnlyCopy, inTheWay},
 		{"own data", LocalVolume{Restored: true, Record: &record.Volume{}}, SomeData, nil},
 		{"removed record", LocalVolume{Restored: true, Record: &record.Volume{Removed: true}}, SomeData, inTheWay},
 	} {

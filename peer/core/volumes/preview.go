@@ -32,7 +32,7 @@ func Preview(w *world.World, next *record.Job) []api.PlanData {
 		}
 	}
 
-	return append(out, previewReplicas(w, next)...)
+	return append(out, previewCopies(w, next)...)
 }
 
 // A slotPreview compares the data of one slot in two versions of its job.
@@ -303,7 +303,7 @@ func (p slotPreview) adviseKeeping(former, replacement api.Volume) *reason.Reaso
 
 // adviseVolume advises a user to mount the volume with its current number of copies, so that no copy is deleted.
 func (p slotPreview) adviseVolume(volume api.Volume) *reason.Reason {
-	return reason.New(reason.PlanKeepVolume, volume.Source, policy.Replicas(p.w).WantedCopies(volume.Source))
+	return reason.New(reason.PlanKeepVolume, volume.Source, policy.Copies(p.w).WantedCopies(volume.Source))
 }
 
 // formerMountEntries returns a preview entry for each volume or directory that the slot uses now and the next version would leave behind.

@@ -21,10 +21,10 @@ func readerOfData() api.Job {
 	return reader
 }
 
-func TestReaderKeepsTheRecordOfAReplica(t *testing.T) {
+func TestReaderKeepsTheRecordOfACopy(t *testing.T) {
 	c := nodetest.NewPrimary(t, 1, nil)
 	c.Pass(time.Minute)
-	c.Volumes.SetEngine("engineofn2") // which has the replica
+	c.Volumes.SetEngine("engineofn2") // which has the copy
 
 	reader := readerOfData()
 	mount := volumes.ToMake{Volume: reader.Volumes[0], Unbound: true, ReadOnlyUse: true, Incarnation: 1}
@@ -37,7 +37,7 @@ func TestReaderKeepsTheRecordOfAReplica(t *testing.T) {
 	}
 }
 
-func TestReaderGivesUpOnlyItsOwnReplicas(t *testing.T) {
+func TestReaderGivesUpOnlyItsOwnCopies(t *testing.T) {
 	c := nodetest.NewPrimary(t, 1, nil)
 	c.Pass(time.Minute)
 	r, err := nodetest.NextRecord(c.Core, change.Remove("db", api.WriteOptions{}), c.Now)
@@ -48,7 +48,7 @@ func TestReaderGivesUpOnlyItsOwnReplicas(t *testing.T) {
 	reader.Copies = 2
 	nodetest.Create(t, c.Core, c.Replica, reader.Spec(), c.Now)
 	c.Pass(time.Minute)
-	if got := policy.Replicas(c.World(c.Now)).WantedCopies("data"); got != 2 {
+	if got := policy.Copies(c.World(c.Now)).WantedCopies("data"); got != 2 {
 		t.Errorf("got %d replicas, want the 2 that the reader asks for", got)
 	}
 
@@ -56,7 +56,7 @@ func TestReaderGivesUpOnlyItsOwnReplicas(t *testing.T) {
 	r, err = nodetest.NextRecord(c.Core, change.Replace(reader.Spec(), api.WriteOptions{ExplicitCopies: true}), c.Now)
 	testkit.Must(t, err)
 	c.Take(*r)
-	if got, want := policy.Replicas(c.World(c.Now)).WantedCopies("data"), 1; got != want {
+	if got, want := policy.Copies(c.World(c.Now)).WantedCopies("data"), 1; got != want {
 		t.Errorf("got %d replicas, want %d", got, want)
 	}
 }

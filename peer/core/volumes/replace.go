@@ -17,14 +17,14 @@ import (
 
 // WouldReplaceLost reports whether creating the named volume on this node would replace a lost volume. The caller sets missing if the local engine
 // has no volume with that name.
-func (m *Manager) WouldReplaceLost(name string, missing bool, now time.Time) bool {
-	w := m.host.World(now)
-	if primary := w.PrimaryOf(name); m.isLocal(primary) {
+func (p *Planner) WouldReplaceLost(name string, missing bool, now time.Time) bool {
+	w := p.host.World(now)
+	if primary := w.PrimaryOf(name); p.isLocal(primary) {
 		lostHere := missing && !primary.MayBeEmpty
 		return lostHere && policy.Recovery(w).CanRecreate(name)
 	}
 
-	if local := m.OwnRecord(name); local != nil {
+	if local := p.OwnRecord(name); local != nil {
 		if !local.Removed {
 			return false // a restore would mix with the old data
 		}
@@ -38,10 +38,10 @@ func (m *Manager) WouldReplaceLost(name string, missing bool, now time.Time) boo
 
 // CheckRecreate keeps a user from replacing a lost volume with an empty one by accident. It returns an
 // error if this node has lost the volume, and other nodes still have copies.
-func (m *Manager) CheckRecreate(name string, now time.Time) error {
-	w := m.host.World(now)
+func (p *Planner) CheckRecreate(name string, now time.Time) error {
+	w := p.host.World(now)
 	primary := w.PrimaryOf(name)
-	if !m.isLocal(primary) || primary.MayBeEmpty {
+	if !p.isLocal(primary) || primary.MayBeEmpty {
 		return nil // this node had no data to lose
 	}
 	if len(primary.Options) > 0 {
@@ -51,29 +51,29 @@ func (m *Manager) CheckRecreate(name string, now time.Time) error {
 		return nil
 	}
 
-	slots := m.slotsTiedTo(name)
+	slots := p.slotsTiedTo(name)
 	if len(slots) == 0 {
 		return nil
 	}
-	why := policy.Recovery(w).WhyVolumeLost(slots[0], m.name, name)
+	why := policy.Recovery(w).WhyVolumeLost(slots[0], p.name, name)
 	return api.Errorf(api.VolumeDiffers, "%s", why).WithHint(reason.TryBackupInstead)
 }
 
 // Replace returns the records that replace a lost volume with a volume on this node's engine. If the lost volume's node returns, its data
 // is listed as old data.
-func (m *Manager) Replace(name string, replacement runtime.Volume, contents Contents, now time.Time) ([]gossip.Record, error) {
-	w := m.host.World(now)
+func (p *Planner) Replace(name string, replacement runtime.Volume, contents Contents, now time.Time) ([]gossip.Record, error) {
+	w := p.host.World(now)
 	primary := w.PrimaryOf(name)
-	claimedElsewhere := primary != nil && !m.isLocal(primary) && !policy.Recovery(w).IsGone(name)
+	claimedElsewhere := primary != nil && !p.isLocal(primary) && !policy.Recovery(w).IsGone(name)
 	if primary == nil || claimedElsewhere {
 		return nil, api.Errorf(api.VolumeDiffers, "volume %s was just claimed or removed by another node", name)
 	}
-	if err := m.CheckReplacement(name, contents); err != nil {
+	if err := p.CheckReplacement(name, contents); err != nil {
 		return nil, err
 	}
 
-	self := api.Node{ID: m.self, Name: m.name}
-	records := m.recordsForMove(w, name, primary, self, replacement.Made)
+	self := api.Node{ID: p.self, Name: p.name}
+	records := p.recordsForMove(w, name, primary, self, replacement.Made)
 	local := newPrimaryIn(records)
 	local.Driver = cmp.Or(replacement.Driver, "local")
 	local.Options = replacement.Options
@@ -81,7 +81,7 @@ func (m *Manager) Replace(name string, replacement runtime.Volume, contents Cont
 
 	if contents == NoData {
 		// The volume's jobs wait until it is filled from a backup.
-		local.Filling = record.Filling{AdoptedEmpty: true, WaitingJobs: m.index.JobsMounting(name)}
+		local.Filling = record.Filling{AdoptedEmpty: true, WaitingJobs: p.index.JobsMounting(name)}
 	} else {
 		local.Filling = record.Filling{}
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	replicaCheckPause  = 5 * time.Second  // between two checks of which copies are wanted or due
+	copyCheckPause     = 5 * time.Second  // between two checks of which copies are wanted or due
 	refusalBackoff     = 2 * time.Minute  // how long a node that has refused a copy is not asked again
 	firstSnapshotPause = 10 * time.Second // between two tries to send a copy its first snapshot
 	divergedPause      = time.Minute      // the longest that an old primary waits for its first update, whatever the interval
@@ -45,34 +45,34 @@ type replication struct {
 	refusedUntil  map[string]time.Time // the engine has refused a copy, and is not asked again until then
 }
 
-// dueReplicaActions returns the due replication actions: updates from this node's primaries, and publishing the
-// snapshot times of its copies. It runs at most once per replicaCheckPause.
-func (m *Manager) dueReplicaActions(w *world.World) []action.Action {
-	if m.engine == "" || w.Now.Before(m.replicaCheckAt) {
+// dueCopyActions returns the due replication actions: updates from this node's primaries, and publishing the
+// snapshot times of its copies. It runs at most once per copyCheckPause.
+func (p *Planner) dueCopyActions(w *world.World) []action.Action {
+	if p.engine == "" || w.Now.Before(p.copyCheckAt) {
 		return nil
 	}
-	m.replicaCheckAt = w.Now.Add(replicaCheckPause)
-	return slices.Concat(m.dueReplications(w), m.dueSnapshotTimes(w))
+	p.copyCheckAt = w.Now.Add(copyCheckPause)
+	return slices.Concat(p.dueReplications(w), p.dueSnapshotTimes(w))
 }
 
 // dueReplications returns a Replicate action for each local primary volume group whose next update is due, or whose settings have changed.
-func (m *Manager) dueReplications(w *world.World) (actions []action.Action) {
+func (p *Planner) dueReplications(w *world.World) (actions []action.Action) {
 	seen := map[string]bool{}
-	for _, name := range m.index.ReplicatedVolumes() {
-		if seen[name] || !m.isReplicationSource(w, name) {
+	for _, name := range p.index.ReplicatedVolumes() {
+		if seen[name] || !p.isReplicationSource(w, name) {
 			continue
 		}
 
-		group := policy.Replicas(w).CopyGroupOf(name)
+		group := policy.Copies(w).CopyGroupOf(name)
 		for _, member := range group.Volumes {
 			seen[member] = true
 		}
-		if !m.canStartReplication(w, group) {
+		if !p.canStartReplication(w, group) {
 			continue
 		}
 
-		state := m.ensureReplication(group, w.Now)
-		m.expediteIfDiverged(w, state)
+		state := p.ensureReplication(group, w.Now)
+		p.expediteIfDiverged(w, state)
 
 		wanted := settingsOf(w, group)
 		isDue := !w.Now.Before(state.due)
@@ -84,39 +84,39 @@ func (m *Manager) dueReplications(w *world.World) (actions []action.Action) {
 	}
 
 	// Forget the groups that this node no longer replicates.
-	for name, state := range m.replications {
+	for name, state := range p.replications {
 		if !seen[name] && state.flow == nil {
-			delete(m.replications, name)
+			delete(p.replications, name)
 		}
 	}
-	maps.DeleteFunc(m.newerCopies, func(key record.VolumeKey, _ bool) bool { return !seen[key.Name] })
+	maps.DeleteFunc(p.newerCopies, func(key record.VolumeKey, _ bool) bool { return !seen[key.Name] })
 	return actions
 }
 
 // canStartReplication reports whether this node holds the group's leases, and no other operation works on the group.
-func (m *Manager) canStartReplication(w *world.World, group record.VolumeGroup) bool {
+func (p *Planner) canStartReplication(w *world.World, group record.VolumeGroup) bool {
 	for _, name := range group.Volumes {
-		if m.isMigrating(name, w.Now) {
+		if p.isMigrating(name, w.Now) {
 			return false
 		}
 	}
-	return !m.isHeld(group) && m.holdsLeases(w, group.Volumes) && len(m.runningReplications(group.Volumes)) == 0
+	return !p.isHeld(group) && p.holdsLeases(w, group.Volumes) && len(p.runningReplications(group.Volumes)) == 0
 }
 
 // expediteIfDiverged brings the group's next update forward if a former primary is waiting for one. That node sets its
 // unreplicated writes aside only during an update.
-func (m *Manager) expediteIfDiverged(w *world.World, state *replication) {
+func (p *Planner) expediteIfDiverged(w *world.World, state *replication) {
 	soon := w.Now.Add(divergedPause)
-	if state.due.After(soon) && m.divergedCopyAwaitsUpdate(w, state) {
+	if state.due.After(soon) && p.divergedCopyAwaitsUpdate(w, state) {
 		state.due = soon
 	}
 }
 
 // divergedCopyAwaitsUpdate reports whether a reachable former primary is waiting for its first snapshot from this node.
 // Such a copy is called diverged, because it may have writes that this node lacks.
-func (m *Manager) divergedCopyAwaitsUpdate(w *world.World, state *replication) bool {
+func (p *Planner) divergedCopyAwaitsUpdate(w *world.World, state *replication) bool {
 	for _, name := range state.Volumes {
-		for _, volume := range m.index.Volumes[name] {
+		for _, volume := range p.index.Volumes[name] {
 			if _, tried := state.failures[volume.Key.Engine]; tried {
 				continue // every update leaves an entry, even if it succeeds
 			}
@@ -130,8 +130,8 @@ func (m *Manager) divergedCopyAwaitsUpdate(w *world.World, state *replication) b
 
 // isMigrating reports whether an attempt to migrate the named volume is due or in progress. It returns false between attempts, so that
 // replication continues even if the migration never succeeds.
-func (m *Manager) isMigrating(name string, now time.Time) bool {
-	state := m.migrations[name]
+func (p *Planner) isMigrating(name string, now time.Time) bool {
+	state := p.migrations[name]
 	if state == nil {
 		return false
 	}
@@ -140,27 +140,27 @@ func (m *Manager) isMigrating(name string, now time.Time) bool {
 
 // isReplicationSource reports whether this node manages the named volume's primary, and the primary holds current data
 // to replicate.
-func (m *Manager) isReplicationSource(w *world.World, name string) bool {
-	primary := m.primaryOf(name)
-	if !m.manages(w, primary) || primary.Unused {
+func (p *Planner) isReplicationSource(w *world.World, name string) bool {
+	primary := p.primaryOf(name)
+	if !p.manages(w, primary) || primary.Unused {
 		return false
 	}
 	return !w.LacksPrimary(name) && w.HasData(name)
 }
 
-// replicaCount returns the number of nodes with a copy of the named volume.
-func replicaCount(w *world.World, name string) int { return len(ReplicaNodes(w, []string{name})) }
+// copyCount returns the number of nodes with a copy of the named volume.
+func copyCount(w *world.World, name string) int { return len(CopyNodes(w, []string{name})) }
 
 // manages reports whether this node is responsible for the volume, which may be nil. If several nodes share the volume's engine, only one
 // of them is responsible.
-func (m *Manager) manages(w *world.World, volume *record.Volume) bool {
-	return m.isLocal(volume) && w.NodeOfVolume(volume) == m.self
+func (p *Planner) manages(w *world.World, volume *record.Volume) bool {
+	return p.isLocal(volume) && w.NodeOfVolume(volume) == p.self
 }
 
 // ensureReplication returns the group's replication state. It creates a fresh state if there is none, or if the group's volumes have
 // changed.
-func (m *Manager) ensureReplication(group record.VolumeGroup, now time.Time) *replication {
-	existing := m.replications[group.Volumes[0]]
+func (p *Planner) ensureReplication(group record.VolumeGroup, now time.Time) *replication {
+	existing := p.replications[group.Volumes[0]]
 	if existing != nil && slices.Equal(existing.Volumes, group.Volumes) {
 		return existing
 	}
@@ -171,13 +171,13 @@ func (m *Manager) ensureReplication(group record.VolumeGroup, now time.Time) *re
 		failures:      map[string]string{},
 		refusedUntil:  map[string]time.Time{},
 	}
-	m.replications[group.Volumes[0]] = state
+	p.replications[group.Volumes[0]] = state
 	return state
 }
 
 // runningReplications lists the replications with a running flow that include one of the volumes.
-func (m *Manager) runningReplications(volumes []string) (running []*replication) {
-	for _, state := range m.replications {
+func (p *Planner) runningReplications(volumes []string) (running []*replication) {
+	for _, state := range p.replications {
 		if state.flow != nil && slices.ContainsFunc(volumes, state.includes) {
 			running = append(running, state)
 		}
@@ -189,8 +189,8 @@ func (m *Manager) runningReplications(volumes []string) (running []*replication)
 func (r *replication) includes(volume string) bool { return slices.Contains(r.Volumes, volume) }
 
 // cancelReplication cancels the flows that replicate any of the volumes, and reports whether there were any.
-func (m *Manager) cancelReplication(volumes []string) bool {
-	running := m.runningReplications(volumes)
+func (p *Planner) cancelReplication(volumes []string) bool {
+	running := p.runningReplications(volumes)
 	for _, state := range running {
 		state.canceled = true
 		state.flow.Cancel()
@@ -198,28 +198,28 @@ func (m *Manager) cancelReplication(volumes []string) bool {
 	return len(running) > 0
 }
 
-// replicaEngines returns [policy.RankCopies] for the snapshots that this node has sent.
-func (m *Manager) replicaEngines(w *world.World, state *replication) (engines []string, usableCount int) {
+// copyEngines returns [policy.RankCopies] for the snapshots that this node has sent.
+func (p *Planner) copyEngines(w *world.World, state *replication) (engines []string, usableCount int) {
 	return policy.RankCopies(w, state.VolumeGroup, state.snapshotTimes)
 }
 
-// AcceptsReplica reports whether this node should accept a snapshot of the volume from the sender. It also returns the
+// AcceptsCopy reports whether this node should accept a snapshot of the volume from the sender. It also returns the
 // copy's incarnation, an ID that distinguishes it from earlier volumes with the same name.
-func (m *Manager) AcceptsReplica(volume string, sender api.NodeID, now time.Time) (incarnation int64, ok bool) {
+func (p *Planner) AcceptsCopy(volume string, sender api.NodeID, now time.Time) (incarnation int64, ok bool) {
 	// A late message must not revive a removed copy.
-	primary := m.primaryOf(volume)
-	if primary == nil || !m.index.HasReplica(volume, m.engine) {
+	primary := p.primaryOf(volume)
+	if primary == nil || !p.index.HasCopy(volume, p.engine) {
 		return 0, false
 	}
 
 	// The record that makes this node the primary may be about to be stored.
-	if m.failingOver[volume] {
+	if p.failingOver[volume] {
 		return 0, false
 	}
 
 	// Receiving a snapshot converts a copy that an older version of orch wrote. An upgrade rolls back to that version
 	// if the node does not become ready, so accept nothing until then.
-	w := m.host.World(now)
+	w := p.host.World(now)
 	if w.NotReady != nil {
 		return 0, false
 	}
@@ -228,79 +228,79 @@ func (m *Manager) AcceptsReplica(volume string, sender api.NodeID, now time.Time
 	if w.Node(sender).Engine() != primary.Key.Engine {
 		return 0, false
 	}
-	return m.OwnRecord(volume).Incarnation, true
+	return p.OwnRecord(volume).Incarnation, true
 }
 
-// replicaRecord returns the record that says that the node keeps a copy of the named volume. If isNew is set, the
+// copyRecord returns the record that says that the node keeps a copy of the named volume. If isNew is set, the
 // caller has to store the record.
-func (m *Manager) replicaRecord(name string, node *world.Node, now time.Time) (replica *record.Volume, isNew bool) {
+func (p *Planner) copyRecord(name string, node *world.Node, now time.Time) (volumeCopy *record.Volume, isNew bool) {
 	key := record.VolumeKey{Name: name, Engine: node.Engine()}
-	old := m.index.Volume(key)
-	if old.IsReplica() {
+	old := p.index.Volume(key)
+	if old.IsCopy() {
 		return old, false
 	}
 
 	var next record.Volume
 	if old.Exists() { // for example, a former primary
 		next = *old
-		next.Stamp = m.writer.NextStamp(old.Stamp)
+		next.Stamp = p.writer.NextStamp(old.Stamp)
 	} else {
-		incarnation := m.newReplicaIncarnation(key, now)
+		incarnation := p.newCopyIncarnation(key, now)
 		next = record.Volume{
 			Node:        node.ID,
 			NodeName:    node.Name,
 			Driver:      "local",
 			Incarnation: incarnation,
 			Key:         key,
-			Stamp:       m.writer.FirstStamp(uint64(incarnation)),
+			Stamp:       p.writer.FirstStamp(uint64(incarnation)),
 		}
 	}
 
-	if primary := m.primaryOf(name); primary != nil {
+	if primary := p.primaryOf(name); primary != nil {
 		next.Options = primary.Options
 	}
-	next.InheritProjectAndOrigin(m.index.Volumes[name])
-	next.BecomeReplica()
+	next.InheritProjectAndOrigin(p.index.Volumes[name])
+	next.BecomeCopy()
 	return &next, true
 }
 
-// newReplicaIncarnation returns the incarnation for a new copy on an engine where the volume is absent or removed.
-func (m *Manager) newReplicaIncarnation(key record.VolumeKey, now time.Time) int64 {
-	old := m.index.Volume(key)
+// newCopyIncarnation returns the incarnation for a new copy on an engine where the volume is absent or removed.
+func (p *Planner) newCopyIncarnation(key record.VolumeKey, now time.Time) int64 {
+	old := p.index.Volume(key)
 
 	// A volume that orch did not create never has an incarnation, so only the tombstone's writer shows whether its node knows of it.
-	deletionUnconfirmed := old != nil && old.Replica && (old.Incarnation != 0 || record.WriterID(old.Stamp) != old.Node)
+	deletionUnconfirmed := old != nil && old.Copy && (old.Incarnation != 0 || record.WriterID(old.Stamp) != old.Node)
 	if deletionUnconfirmed {
 		// The node may yet promote the removed copy. Stay low enough for [record.OverridingStamp] to win in that case.
 		return int64(old.Stamp.Major) + 1
 	}
-	return m.index.NextVolumeIncarnation(key, now)
+	return p.index.NextVolumeIncarnation(key, now)
 }
 
-// refusedReplica returns the record that cancels a copy whose engine refused the first snapshot. A former primary, or a volume that was
+// refusedCopy returns the record that cancels a copy whose engine refused the first snapshot. A former primary, or a volume that was
 // created for read-only tasks, becomes a regular volume again and keeps its data.
-func (m *Manager) refusedReplica(volume *record.Volume) *record.Volume {
+func (p *Planner) refusedCopy(volume *record.Volume) *record.Volume {
 	if !volume.TasksMovedAway() && !volume.ForReaders {
-		return m.writer.RemoveUnrequested(volume)
+		return p.writer.RemoveUnrequested(volume)
 	}
 	next := *volume
-	next.UndoReplica()
-	next.Stamp = m.writer.NextStamp(volume.Stamp)
+	next.UndoCopy()
+	next.Stamp = p.writer.NextStamp(volume.Stamp)
 	return &next
 }
 
 // replicationProblem returns the most important problem with a volume group's copies, for display to users, or nil if
 // there is none. The placement failure, if not nil, explains why no further copy could be added.
-func (m *Manager) replicationProblem(w *world.World, state *replication, placementFailure *reason.Reason) *reason.Reason {
-	if newer := m.nodesWithNewerCopies(state.VolumeGroup, w.Now); len(newer) > 0 {
-		return explainNewerCopy(w, m.index.RepresentativeSlot(state.VolumeGroup), newer[0])
+func (p *Planner) replicationProblem(w *world.World, state *replication, placementFailure *reason.Reason) *reason.Reason {
+	if newer := p.nodesWithNewerCopies(state.VolumeGroup, w.Now); len(newer) > 0 {
+		return explainNewerCopy(w, p.index.RepresentativeSlot(state.VolumeGroup), newer[0])
 	}
 
-	engines, usableCount := m.replicaEngines(w, state)
+	engines, usableCount := p.copyEngines(w, state)
 	if usableCount < state.count && placementFailure != nil {
-		return reason.New(reason.FewReplicas, usableCount, state.count, placementFailure)
+		return reason.New(reason.FewCopies, usableCount, state.count, placementFailure)
 	}
-	if why := m.describeStaleReplica(w, state, engines); why != nil {
+	if why := p.describeStaleCopy(w, state, engines); why != nil {
 		return why
 	}
 
@@ -310,9 +310,9 @@ func (m *Manager) replicationProblem(w *world.World, state *replication, placeme
 	return nil
 }
 
-// describeStaleReplica describes the first stale copy that users should know about, or returns nil. The engines must be
+// describeStaleCopy describes the first stale copy that users should know about, or returns nil. The engines must be
 // sorted best first.
-func (m *Manager) describeStaleReplica(w *world.World, state *replication, engines []string) *reason.Reason {
+func (p *Planner) describeStaleCopy(w *world.World, state *replication, engines []string) *reason.Reason {
 	// A copy is stale once it has missed two updates and the grace period has passed.
 	maxAge := 2*state.interval + staleGrace
 	cutoff := w.Now.Add(-maxAge)
@@ -335,22 +335,22 @@ func (m *Manager) describeStaleReplica(w *world.World, state *replication, engin
 			continue
 		}
 
-		cause := m.causeOfStaleness(w, state, node, engine)
+		cause := p.causeOfStaleness(w, state, node, engine)
 		if snapshotTime.IsZero() {
-			return reason.New(reason.NoReplicaYet, w.NameOf(node.ID), cause)
+			return reason.New(reason.NoCopyYet, w.NameOf(node.ID), cause)
 		}
-		return reason.New(reason.StaleReplica, w.NameOf(node.ID), snapshotTime.UTC().Format(time.RFC3339), cause)
+		return reason.New(reason.StaleCopy, w.NameOf(node.ID), snapshotTime.UTC().Format(time.RFC3339), cause)
 	}
 	return nil
 }
 
 // causeOfStaleness explains why the copy on a node's engine is not being updated.
-func (m *Manager) causeOfStaleness(w *world.World, state *replication, node *world.Node, engine string) string {
+func (p *Planner) causeOfStaleness(w *world.World, state *replication, node *world.Node, engine string) string {
 	if !node.Up() {
 		since := node.AbsentSince.UTC().Format(time.RFC3339)
-		return reason.New(reason.ReplicaNodeUnreachable, since).String()
+		return reason.New(reason.CopyNodeUnreachable, since).String()
 	}
-	if _, obstacle := m.hasConflictingVolume(w, state, node); obstacle != nil {
+	if _, obstacle := p.hasConflictingVolume(w, state, node); obstacle != nil {
 		return obstacle.String()
 	}
 	if failure := state.failures[engine]; failure != "" {
@@ -363,22 +363,22 @@ func (m *Manager) causeOfStaleness(w *world.World, state *replication, node *wor
 //
 // The result replicated is false if this node does not currently replicate the volume. Otherwise busy reports whether
 // an update is running, and fault is the error of that node's last update.
-func (m *Manager) ReplicateNow(volume string, node api.NodeID, now time.Time) (replicated, busy bool, fault string) {
+func (p *Planner) ReplicateNow(volume string, node api.NodeID, now time.Time) (replicated, busy bool, fault string) {
 	// A migration repairs the target's copy, and the new primary then repairs the others.
-	if m.isMigrating(volume, now) {
+	if p.isMigrating(volume, now) {
 		return false, false, ""
 	}
 
-	for _, state := range m.replications {
+	for _, state := range p.replications {
 		if !state.includes(volume) {
 			continue
 		}
 
 		// The zero time makes both the update and the next check due immediately.
 		state.due = time.Time{}
-		m.replicaCheckAt = time.Time{}
+		p.copyCheckAt = time.Time{}
 
-		engine := m.host.World(now).Node(node).Engine()
+		engine := p.host.World(now).Node(node).Engine()
 		replicated = true
 		busy = state.flow != nil
 		fault = state.failures[engine]

@@ -23,20 +23,20 @@ type Contents int
 
 // The contents of a volume.
 const (
-	NoData      Contents = iota // there is no such volume, or it is empty
-	SomeData                    // the volume has files, or may have
-	OnlyReplica                 // the volume is empty, and has a complete copy beside it
+	NoData   Contents = iota // there is no such volume, or it is empty
+	SomeData                 // the volume has files, or may have
+	OnlyCopy                 // the volume is empty, and has a complete copy beside it
 )
 
 // Awaits reports whether the cluster was restored from a backup and is still waiting for a node to provide the named volume.
-func (m *Manager) Awaits(name string) bool { return m.primaryOf(name).AwaitsRestore() }
+func (p *Planner) Awaits(name string) bool { return p.primaryOf(name).AwaitsRestore() }
 
 // WithFormerOptions fills in the driver and options that a lost or awaited volume used to have, unless the caller has specified either.
-func (m *Manager) WithFormerOptions(volume api.Volume) api.Volume {
+func (p *Planner) WithFormerOptions(volume api.Volume) api.Volume {
 	if volume.Driver != "" || len(volume.Options) > 0 {
 		return volume
 	}
-	before := m.primaryOf(volume.Source)
+	before := p.primaryOf(volume.Source)
 	volume.Options = before.Options
 	if before.Driver != "local" {
 		volume.Driver = before.Driver
@@ -47,14 +47,14 @@ func (m *Manager) WithFormerOptions(volume api.Volume) api.Volume {
 // CheckReplacement returns an error if a local volume must not take the place of one that the cluster is missing.
 // A volume with data is always accepted. An empty one is rejected if a job would start with it right away, or if the
 // task's other volumes are on another node.
-func (m *Manager) CheckReplacement(name string, contents Contents) error {
+func (p *Planner) CheckReplacement(name string, contents Contents) error {
 	if contents != NoData {
 		return nil
 	}
 
 	var wouldStart []string
-	for _, jobName := range m.index.JobsMounting(name) {
-		job := m.index.Job(jobName)
+	for _, jobName := range p.index.JobsMounting(name) {
+		job := p.index.Job(jobName)
 		if job.ShouldRun() && !job.Lifecycle().Global {
 			wouldStart = append(wouldStart, jobName)
 		}
@@ -62,7 +62,7 @@ func (m *Manager) CheckReplacement(name string, contents Contents) error {
 	if len(wouldStart) > 0 {
 		return reason.New(reason.WouldBeEmpty, strings.Join(wouldStart, ", "), strings.Join(wouldStart, " ")).Err()
 	}
-	return m.checkVolumesStayTogether(name)
+	return p.checkVolumesStayTogether(name)
 }
 
 // AdoptAwaited registers a local volume after the cluster was restored from a backup. Until then, a record from the
@@ -71,36 +71,36 @@ func (m *Manager) CheckReplacement(name string, contents Contents) error {
 // The caller stores the result and calls again until it gets nil. The first call returns the local volume's record, and
 // the second deletes the former one. In the opposite order, a node could see no record and start the task with an empty
 // volume.
-func (m *Manager) AdoptAwaited(name string, local runtime.Volume, contents Contents, now time.Time) (*record.Volume, error) {
-	former := m.index.Volume(record.VolumeKey{Name: name, Engine: record.FormerEngine})
+func (p *Planner) AdoptAwaited(name string, local runtime.Volume, contents Contents, now time.Time) (*record.Volume, error) {
+	former := p.index.Volume(record.VolumeKey{Name: name, Engine: record.FormerEngine})
 
-	alreadyRecorded := m.OwnRecord(name).IsOriginal()
+	alreadyRecorded := p.OwnRecord(name).IsOriginal()
 	if alreadyRecorded {
 		if former.AwaitsRestore() {
-			return m.writer.MarkDataDeleted(former), nil
+			return p.writer.MarkDataDeleted(former), nil
 		}
 		return nil, nil
 	}
-	if contents == OnlyReplica && m.index.HasReplica(name, m.engine) {
+	if contents == OnlyCopy && p.index.HasCopy(name, p.engine) {
 		return nil, nil // adopting a copy does not end the wait, so the awaited record stays
 	}
 
-	if !m.Awaits(name) {
+	if !p.Awaits(name) {
 		return nil, api.Errorf(api.VolumeDiffers, "volume %s was just claimed by another node", name)
 	}
-	if err := m.CheckReplacement(name, contents); err != nil {
+	if err := p.CheckReplacement(name, contents); err != nil {
 		return nil, err
 	}
-	return m.adoptionRecord(former, local, contents, now), nil
+	return p.adoptionRecord(former, local, contents, now), nil
 }
 
 // adoptionRecord returns the record that registers a local volume after the cluster was restored from a backup. The
 // volume inherits its owner from former, the record in the backup.
-func (m *Manager) adoptionRecord(former *record.Volume, local runtime.Volume, contents Contents, now time.Time) *record.Volume {
-	key := record.VolumeKey{Name: former.Key.Name, Engine: m.engine}
+func (p *Planner) adoptionRecord(former *record.Volume, local runtime.Volume, contents Contents, now time.Time) *record.Volume {
+	key := record.VolumeKey{Name: former.Key.Name, Engine: p.engine}
 	adopted := &record.Volume{
-		Node:             m.self,
-		NodeName:         m.name,
+		Node:             p.self,
+		NodeName:         p.name,
 		OnNetworkStorage: local.Shared,
 		Incarnation:      local.Made,
 		Project:          former.Project,
@@ -108,17 +108,17 @@ func (m *Manager) adoptionRecord(former *record.Volume, local runtime.Volume, co
 		Driver:           cmp.Or(local.Driver, "local"),
 		Options:          local.Options,
 		Key:              key,
-		Stamp:            m.firstStamp(key, now),
+		Stamp:            p.firstStamp(key, now),
 	}
 	adopted.Outrank(former)
 
 	switch contents {
 	case NoData:
 		// The volume's jobs wait until it is filled from a backup.
-		adopted.Filling = record.Filling{AdoptedEmpty: true, WaitingJobs: m.index.JobsMounting(key.Name)}
-	case OnlyReplica:
+		adopted.Filling = record.Filling{AdoptedEmpty: true, WaitingJobs: p.index.JobsMounting(key.Name)}
+	case OnlyCopy:
 		// The copy stays a copy and the tasks keep waiting, because a promotion would discard its snapshots.
-		adopted.AdoptReplica()
+		adopted.AdoptCopy()
 	}
 	return adopted
 }
@@ -138,12 +138,12 @@ func SlotsAwaitingRestore(w *world.World, job *record.Job) (slots []record.SlotK
 
 // GiveUpAwaited returns the records that end the slots' wait for their data. Their tasks are then placed like those of a new job, so
 // they still use a volume that the search finds on a node.
-func (m *Manager) GiveUpAwaited(slots []record.SlotKey, now time.Time) (records []gossip.Record, _ error) {
-	w := m.host.World(now)
+func (p *Planner) GiveUpAwaited(slots []record.SlotKey, now time.Time) (records []gossip.Record, _ error) {
+	w := p.host.World(now)
 
 	var givenUp []*record.Volume
 	for _, key := range slots {
-		job := m.index.Job(key.Job)
+		job := p.index.Job(key.Job)
 		awaited := policy.Recovery(w).Awaited(job, key)
 		if awaited == nil {
 			continue
@@ -151,11 +151,11 @@ func (m *Manager) GiveUpAwaited(slots []record.SlotKey, now time.Time) (records 
 
 		for _, volume := range awaited.Volumes {
 			if !slices.ContainsFunc(givenUp, func(other *record.Volume) bool { return other.Key == volume.Key }) {
-				givenUp = append(givenUp, m.writer.MarkDataDeleted(volume))
+				givenUp = append(givenUp, p.writer.MarkDataDeleted(volume))
 			}
 		}
 		if w.ActivePin(job, key).AwaitsRestore() {
-			released, err := m.pinAfterMove(w, job, key, api.Node{}).Record(now)
+			released, err := p.pinAfterMove(w, job, key, api.Node{}).Record(now)
 			if err != nil {
 				return nil, err
 			}
@@ -204,9 +204,9 @@ func mayStartWithoutRestoredData(w *world.World, key record.SlotKey, awaited *po
 	}
 
 	// Missing volumes can only come from copies.
-	replicas := w.ReplicasOf(key)
-	canUseReplicas := replicas != nil && replicas.Primary == ""
-	if len(awaited.Volumes) > 0 && !canUseReplicas {
+	copies := w.CopiesOf(key)
+	canUseCopies := copies != nil && copies.Primary == ""
+	if len(awaited.Volumes) > 0 && !canUseCopies {
 		return true
 	}
 

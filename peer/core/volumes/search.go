@@ -15,7 +15,7 @@ func (l LocalVolume) Candidate(find policy.Find) (policy.Find, bool) {
 	}
 
 	// If the cluster state was lost, a copy belongs to this cluster, and is no newer than its primary.
-	if l.TableLost && find.Replica {
+	if l.TableLost && find.Copy {
 		return find, false
 	}
 

@@ -13,24 +13,24 @@ import (
 // SettleData confirms or releases the records that tie a slot to this node. Once the task has run, it marks the slot's pin and volumes as
 // used. If the assignment ended without ever running, it releases the unused ones, so that the task can start elsewhere. It is called for
 // every status report of a local task.
-func (m *Manager) SettleData(task *record.Assignment, now time.Time) {
-	if m.hasStarted(task) {
-		m.noteFilled(task, now)
-		m.markDataUsed(task, now)
+func (p *Planner) SettleData(task *record.Assignment, now time.Time) {
+	if p.hasStarted(task) {
+		p.noteFilled(task, now)
+		p.markDataUsed(task, now)
 	} else if task.ReasonKind == reason.KindAwaitsWriter {
-		m.markDataUsed(task, now) // by the container that the task waits for
+		p.markDataUsed(task, now) // by the container that the task waits for
 	} else if task.State.Final() {
-		m.releaseUnusedData(task, now)
+		p.releaseUnusedData(task, now)
 	}
 }
 
 // hasStarted reports whether the task, or any local container of its slot, has ever started.
-func (m *Manager) hasStarted(task *record.Assignment) bool {
+func (p *Planner) hasStarted(task *record.Assignment) bool {
 	if !task.StartedAt.IsZero() {
 		return true
 	}
 
-	for _, container := range m.host.Listing().Containers {
+	for _, container := range p.host.Listing().Containers {
 		if container.Key() == task.Key && !container.StartedAt.IsZero() {
 			return true
 		}
@@ -40,65 +40,65 @@ func (m *Manager) hasStarted(task *record.Assignment) bool {
 
 // markDataUsed records that a task has run with its host directories and volumes, so that they are no longer cleaned up
 // as unused.
-func (m *Manager) markDataUsed(task *record.Assignment, now time.Time) {
-	if pin := m.unusedPin(task); pin != nil {
+func (p *Planner) markDataUsed(task *record.Assignment, now time.Time) {
+	if pin := p.unusedPin(task); pin != nil {
 		next := *pin
 		next.Unused = false
-		next.Stamp = m.writer.NextStamp(pin.Stamp)
-		m.host.Put(next.Record, now)
+		next.Stamp = p.writer.NextStamp(pin.Stamp)
+		p.host.Put(next.Record, now)
 	}
 
-	for _, volume := range m.unusedVolumes(task) {
+	for _, volume := range p.unusedVolumes(task) {
 		next := *volume
 		next.MarkUsed()
-		next.Stamp = m.writer.NextStamp(volume.Stamp)
-		m.host.Put(next.Record, now)
+		next.Stamp = p.writer.NextStamp(volume.Stamp)
+		p.host.Put(next.Record, now)
 	}
 }
 
 // releaseUnusedData frees a task that never ran to start on another node. It removes the volumes that were created for
 // the task, and clears its pin, the record that ties it to this node.
-func (m *Manager) releaseUnusedData(task *record.Assignment, now time.Time) {
-	if pin := m.unusedPin(task); pin != nil {
+func (p *Planner) releaseUnusedData(task *record.Assignment, now time.Time) {
+	if pin := p.unusedPin(task); pin != nil {
 		// A pin without a node releases the slot.
-		released := &record.Pin{LeftBehind: pin.LeftBehind, Key: pin.Key, Stamp: m.writer.NextStamp(pin.Stamp)}
-		m.host.Put(released.Record, now)
+		released := &record.Pin{LeftBehind: pin.LeftBehind, Key: pin.Key, Stamp: p.writer.NextStamp(pin.Stamp)}
+		p.host.Put(released.Record, now)
 	}
 
-	for _, volume := range m.unusedVolumes(task) {
-		if m.index.IsMountedByOthers(task.Key, volume.Key) {
+	for _, volume := range p.unusedVolumes(task) {
+		if p.index.IsMountedByOthers(task.Key, volume.Key) {
 			continue // another task may be writing to it
 		}
 
 		createdAt := int64(volume.Stamp.Major)
-		if createdAt < m.started.UnixMilli() {
+		if createdAt < p.started.UnixMilli() {
 			// The volume predates this agent, so it may have unrecorded writes. Withdrawing it preserves them.
-			m.host.Put(m.writer.RemoveUnrequested(volume).Record, now)
+			p.host.Put(p.writer.RemoveUnrequested(volume).Record, now)
 		} else {
 			// The volume contains at most what the engine copied from the image.
-			m.host.Put(m.writer.Purge(volume).Record, now)
+			p.host.Put(p.writer.Purge(volume).Record, now)
 		}
 	}
 }
 
 // unusedPin returns the pin that ties the task's slot to this node if no task has used it yet, or nil.
-func (m *Manager) unusedPin(task *record.Assignment) *record.Pin {
-	pin := m.index.Pins[task.Key.PinKey()]
-	if pin != nil && pin.Unused && pin.Node == m.self {
+func (p *Planner) unusedPin(task *record.Assignment) *record.Pin {
+	pin := p.index.Pins[task.Key.PinKey()]
+	if pin != nil && pin.Unused && pin.Node == p.self {
 		return pin
 	}
 	return nil
 }
 
 // unusedVolumes lists the task's local volumes that no task has used yet.
-func (m *Manager) unusedVolumes(task *record.Assignment) (unused []*record.Volume) {
-	job := m.index.Job(task.Key.Job)
+func (p *Planner) unusedVolumes(task *record.Assignment) (unused []*record.Volume) {
+	job := p.index.Job(task.Key.Job)
 	if job == nil {
 		return nil
 	}
 
 	for _, name := range job.SpecOfTask(task).BindingVolumes(task.Key.Slot) {
-		volume := m.OwnRecord(name)
+		volume := p.OwnRecord(name)
 		if volume.IsOriginal() && volume.Unused {
 			unused = append(unused, volume)
 		}

@@ -20,15 +20,15 @@ import (
 const lastUpdatePause = 10 * time.Second
 
 // GroupsForLastUpdate lists the volume groups whose copies this node can update before its host shuts down.
-func (m *Manager) GroupsForLastUpdate(now time.Time) (groups []record.VolumeGroup) {
-	w := m.host.World(now)
-	for _, name := range m.index.ReplicatedVolumes() {
+func (p *Planner) GroupsForLastUpdate(now time.Time) (groups []record.VolumeGroup) {
+	w := p.host.World(now)
+	for _, name := range p.index.ReplicatedVolumes() {
 		isListed := slices.ContainsFunc(groups, func(group record.VolumeGroup) bool { return slices.Contains(group.Volumes, name) })
-		if isListed || !m.isReplicationSource(w, name) {
+		if isListed || !p.isReplicationSource(w, name) {
 			continue
 		}
 
-		if group := policy.Replicas(w).CopyGroupOf(name); m.canSendLastUpdate(w, group) {
+		if group := policy.Copies(w).CopyGroupOf(name); p.canSendLastUpdate(w, group) {
 			groups = append(groups, group)
 		}
 	}
@@ -37,8 +37,8 @@ func (m *Manager) GroupsForLastUpdate(now time.Time) (groups []record.VolumeGrou
 
 // canSendLastUpdate reports whether this node is the group's primary, and has a copy within reach. Otherwise stopping the tasks early
 // would only delay the shutdown.
-func (m *Manager) canSendLastUpdate(w *world.World, group record.VolumeGroup) bool {
-	if !m.holdsLeases(w, group.Volumes) || m.whyNotCopyable(group, w.Now) != nil {
+func (p *Planner) canSendLastUpdate(w *world.World, group record.VolumeGroup) bool {
+	if !p.holdsLeases(w, group.Volumes) || p.whyNotCopyable(group, w.Now) != nil {
 		return false
 	}
 
@@ -51,23 +51,23 @@ func (m *Manager) canSendLastUpdate(w *world.World, group record.VolumeGroup) bo
 
 // StopForShutdown returns the flow that stops the containers of a slot. The slot stays locked, so that this agent neither restarts the
 // task nor takes its exit for a failure or a completion.
-func (m *Manager) StopForShutdown(key record.SlotKey) *flow.Flow {
-	return m.flow(func(f *volumeFlow) {
+func (p *Planner) StopForShutdown(key record.SlotKey) *flow.Flow {
+	return p.flow(func(f *volumeFlow) {
 		slots := []record.SlotKey{key}
 		err := f.lockSlots(slots)
 		if err == nil {
 			err = f.stopAll(slots)
 		}
 		if err != nil {
-			m.log.WithError(err).WithField("task", key.String()).Warn("failed to stop the task before the last update of its copies")
+			p.log.WithError(err).WithField("task", key.String()).Warn("failed to stop the task before the last update of its copies")
 		}
 	})
 }
 
 // SendLastUpdate returns the flow that updates the copies of a group. It pauses any task that has not stopped yet.
-func (m *Manager) SendLastUpdate(group record.VolumeGroup) *flow.Flow {
-	return m.flow(func(f *volumeFlow) {
-		log := m.log.WithField("volumes", strings.Join(group.Volumes, ", "))
+func (p *Planner) SendLastUpdate(group record.VolumeGroup) *flow.Flow {
+	return p.flow(func(f *volumeFlow) {
+		log := p.log.WithField("volumes", strings.Join(group.Volumes, ", "))
 		if err := f.sendLastUpdate(group); err != nil {
 			log.WithError(err).Warn("the last update has not reached every copy; a failover may lose the latest writes")
 			return
@@ -77,15 +77,15 @@ func (m *Manager) SendLastUpdate(group record.VolumeGroup) *flow.Flow {
 }
 
 func (f *volumeFlow) sendLastUpdate(group record.VolumeGroup) error {
-	m := f.m
-	if slices.ContainsFunc(group.Volumes, m.isFinishingMove) || m.isHeld(group) {
+	p := f.p
+	if slices.ContainsFunc(group.Volumes, p.isFinishingMove) || p.isHeld(group) {
 		return errors.New("the volume is being moved or replaced")
 	}
 
 	// A periodic update may be running, and keeps its own state.
 	state := &replication{
 		VolumeGroup:   group,
-		settings:      settingsOf(m.host.World(f.Now), group),
+		settings:      settingsOf(p.host.World(f.Now), group),
 		snapshotTimes: map[string]time.Time{},
 		failures:      map[string]string{},
 		refusedUntil:  map[string]time.Time{},
@@ -95,10 +95,10 @@ func (f *volumeFlow) sendLastUpdate(group record.VolumeGroup) error {
 	if problem := f.checkPrimary(state); problem != nil {
 		return problem.Err()
 	}
-	if !m.canSendLastUpdate(m.host.World(f.Now), group) {
+	if !p.canSendLastUpdate(p.host.World(f.Now), group) {
 		return errors.New("too few other nodes are reachable")
 	}
-	if err := f.updateReplicas(state); err != nil {
+	if err := f.updateCopies(state); err != nil {
 		return err
 	}
 
@@ -111,7 +111,7 @@ func (f *volumeFlow) sendLastUpdate(group record.VolumeGroup) error {
 }
 
 // isFinishingMove reports whether a move has begun to stop the tasks of a volume. That move sends the last changes itself.
-func (m *Manager) isFinishingMove(name string) bool {
-	state := m.migrations[name]
+func (p *Planner) isFinishingMove(name string) bool {
+	state := p.migrations[name]
 	return state != nil && state.flow != nil && state.committed
 }

@@ -21,41 +21,41 @@ const (
 
 // recordStaleWrites keeps this node's [record.StaleWrites] up to date. An entry outlasts its container, and ends when the
 // data is removed or becomes current again.
-func (m *Manager) recordStaleWrites(w *world.World) {
-	if m.engine == "" || w.Node(m.self).Engine() != m.engine {
+func (p *Planner) recordStaleWrites(w *world.World) {
+	if p.engine == "" || w.Node(p.self).Engine() != p.engine {
 		return
 	}
 
-	writes := policy.StaleWritesOn(w, m.self)
-	listing := m.host.Listing()
+	writes := policy.StaleWritesOn(w, p.self)
+	listing := p.host.Listing()
 	for i := range listing.Containers {
-		for _, write := range m.writesOf(&listing.Containers[i], listing) {
+		for _, write := range p.writesOf(&listing.Containers[i], listing) {
 			isListed := slices.ContainsFunc(writes, func(listed record.StaleWrite) bool { return listed.Source == write.Source })
-			if !isListed && len(writes) < maxStaleWrites && policy.IsStaleWrite(w, m.self, write) {
+			if !isListed && len(writes) < maxStaleWrites && policy.IsStaleWrite(w, p.self, write) {
 				writes = append(writes, write)
 			}
 		}
 	}
 
-	old := m.index.StaleWrites[m.self]
+	old := p.index.StaleWrites[p.self]
 	if slices.Equal(writes, old.All()) {
 		return
 	}
 
-	next := &record.StaleWrites{Node: m.self, Writes: writes, Removed: len(writes) == 0}
+	next := &record.StaleWrites{Node: p.self, Writes: writes, Removed: len(writes) == 0}
 	if next.Removed {
-		next.Stamp = m.writer.RemovalStamp(old.Stamp)
+		next.Stamp = p.writer.RemovalStamp(old.Stamp)
 	} else {
-		next.Stamp = m.writer.FirstStamp(record.NextIncarnation(w.Now.UnixMilli(), old))
+		next.Stamp = p.writer.FirstStamp(record.NextIncarnation(w.Now.UnixMilli(), old))
 	}
-	m.host.Put(next.Record, w.Now)
+	p.host.Put(next.Record, w.Now)
 }
 
 // writesOf lists the volumes and directories to which a container has had write access, with the latest time at
 // which it is known to have been in service. Its exit time is no evidence, since Docker dates a power cut at the next boot.
-func (m *Manager) writesOf(container *action.Container, listing action.Listing) (writes []record.StaleWrite) {
+func (p *Planner) writesOf(container *action.Container, listing action.Listing) (writes []record.StaleWrite) {
 	key := container.Key()
-	job := m.index.Job(key.Job)
+	job := p.index.Job(key.Job)
 	if job == nil || job.Removed || len(job.Spec.Volumes) == 0 || container.StartedAt.IsZero() {
 		return nil
 	}

@@ -24,29 +24,29 @@ func IsLeftover(volume *record.Volume) bool {
 func CanUndelete(idx *index.Index, key record.VolumeKey, kind string) bool {
 	records := idx.Volumes[key.Name]
 	return len(records) > 0 && !slices.ContainsFunc(records, func(volume *record.Volume) bool {
-		yields := IsLeftover(volume) || volume.IsReplica() && kind == api.DeletedKindVolume
+		yields := IsLeftover(volume) || volume.IsCopy() && kind == api.DeletedKindVolume
 		return volume.Key == key || !yields || idx.IsMountedByOthers(record.SlotKey{}, volume.Key)
 	})
 }
 
 // RecordUndeleted returns the record that makes a restored volume of this node the primary again, ahead of its copies and leftovers.
-func (m *Manager) RecordUndeleted(volume api.Volume, kind string, incarnation int64, now time.Time) ([]gossip.Record, error) {
-	key := record.VolumeKey{Name: volume.Source, Engine: m.engine}
-	if !CanUndelete(m.index, key, kind) {
+func (p *Planner) RecordUndeleted(volume api.Volume, kind string, incarnation int64, now time.Time) ([]gossip.Record, error) {
+	key := record.VolumeKey{Name: volume.Source, Engine: p.engine}
+	if !CanUndelete(p.index, key, kind) {
 		return nil, api.Errorf(api.VolumeDiffers, "volume %s has changed on another node during the restore", key.Name)
 	}
 
-	next := m.newVolumeRecord(CreatedVolume{
-		ToMake: ToMake{Volume: volume, Incarnation: m.index.NextVolumeIncarnation(key, now)},
+	next := p.newVolumeRecord(CreatedVolume{
+		ToMake: ToMake{Volume: volume, Incarnation: p.index.NextVolumeIncarnation(key, now)},
 		Volume: runtime.Volume{Made: incarnation, Options: volume.Options},
 	})
-	next.Outrank(m.index.Volumes[key.Name][0])
+	next.Outrank(p.index.Volumes[key.Name][0])
 	return record.EncodeVolumes([]*record.Volume{next}, now)
 }
 
 // RecordFormerMount returns the record that marks a restored volume of this node as the former anonymous volume of a job.
-func (m *Manager) RecordFormerMount(name, job, path string, now time.Time) ([]gossip.Record, error) {
-	restored := m.OwnRecord(name)
+func (p *Planner) RecordFormerMount(name, job, path string, now time.Time) ([]gossip.Record, error) {
+	restored := p.OwnRecord(name)
 	if !restored.Exists() {
 		return nil, world.VolumeNotFound(name)
 	}
@@ -54,6 +54,6 @@ func (m *Manager) RecordFormerMount(name, job, path string, now time.Time) ([]go
 	next := *restored
 	next.FormerJob = job
 	next.FormerPath = path
-	next.Stamp = m.writer.NextStamp(restored.Stamp)
+	next.Stamp = p.writer.NextStamp(restored.Stamp)
 	return record.EncodeVolumes([]*record.Volume{&next}, now)
 }

@@ -408,10 +408,10 @@ type cluster struct{ *nodetest.Primary }
 
 func newCluster(t *testing.T) cluster {
 	c := cluster{nodetest.NewPrimary(t, 1, nil)}
-	c.addVolume("data", "n2", record.Volume{Replica: true, Priority: record.PriorityGivenUp})
+	c.addVolume("data", "n2", record.Volume{Copy: true, Priority: record.PriorityGivenUp})
 
 	primary := *c.World(c.Now).PrimaryOf("data")
-	primary.CopyDemand = &record.ReplicaDemand{Ask: record.Ask{Job: "db", Incarnation: c.Table.Job("db").Incarnation(), Count: 1}}
+	primary.CopyDemand = &record.CopyDemand{Ask: record.Ask{Job: "db", Incarnation: c.Table.Job("db").Incarnation(), Count: 1}}
 	primary.Stamp.Minor++
 	c.learn(&primary)
 	return c

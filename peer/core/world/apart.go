@@ -249,7 +249,7 @@ func (w *World) enginesWithGroupCopies(spec *api.Job) (engines []string) {
 	for _, other := range w.JobsApartFrom(spec) {
 		for slot := range w.DesiredSlots(other) {
 			for _, name := range other.Spec.BindingVolumes(slot) {
-				engines = append(engines, w.ReplicaEngines(name)...)
+				engines = append(engines, w.CopyEngines(name)...)
 			}
 		}
 	}

@@ -1,7 +1,7 @@
 // Package world provides an immutable snapshot of one node's view of the cluster, and queries on that snapshot.
 //
 // A [World] combines the replicated table (jobs, slots, volumes, pins), the gossiped state of each [Node], and this node's local
-// [SlotMemory] of slots. The core builds it. The scheduler (package plan), the volume manager and package status all query it, so they get
+// [SlotMemory] of slots. The core builds it. The scheduler (package plan), the volume planner and package status all query it, so they get
 // the same answers. Nothing here does I/O, reads a clock or changes the table. A method whose name begins with Why returns a reason, or nil
 // if there is none.
 //

@@ -185,7 +185,7 @@ func (w *World) GivesUpLease(primary *record.Volume) bool {
 
 	for _, volume := range w.Volumes(primary.Key.Name) {
 		node := w.Node(w.NodeOfVolume(volume))
-		if volume.IsReplica() && node.Up() && node.Fault == "" {
+		if volume.IsCopy() && node.Up() && node.Fault == "" {
 			return true
 		}
 	}

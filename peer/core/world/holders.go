@@ -354,7 +354,7 @@ func whyNodesSkipped(w *World, job *record.Job, key record.SlotKey) *reason.Reas
 	if task := w.AssignmentOf(key); task != nil && w.ReturnHolder(job, task) != nil {
 		return w.ReturnHolder(job, task).Why
 	}
-	if w.ReplicasOf(key) != nil {
+	if w.CopiesOf(key) != nil {
 		return reason.New(reason.NotPrimary)
 	}
 	return reason.New(reason.LacksData)

@@ -62,7 +62,7 @@ func (w *World) StandbyNodes(job *record.Job, task *record.Assignment) (nodes []
 
 // hasCopyFor reports whether the node has a copy of one of the slot's volumes.
 func (w *World) hasCopyFor(id api.NodeID, job *record.Job, key record.SlotKey) bool {
-	isCopyThere := func(volume *record.Volume) bool { return volume.IsReplica() && w.NodeOfVolume(volume) == id }
+	isCopyThere := func(volume *record.Volume) bool { return volume.IsCopy() && w.NodeOfVolume(volume) == id }
 	for _, mount := range job.Spec.Volumes {
 		if mount.Named() && slices.ContainsFunc(w.Volumes(mount.For(key.Slot).Source), isCopyThere) {
 			return true

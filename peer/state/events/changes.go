@@ -108,7 +108,7 @@ func (b Builder) volumeEvent(before, after *record.Volume) (e api.Event) {
 	e = api.Event{Type: api.EventVolumeMoved, Node: after.Node, NodeName: b.Name(after.Node)}
 	on := fmt.Sprintf("volume %s on %s", after.Key.Name, e.NodeName)
 	// Nodes remove by themselves the volumes that no task has used, which is no event.
-	matters := after.By != "" || !before.Unused || before.Replica && !after.RemovalUnrequested
+	matters := after.By != "" || !before.Unused || before.Copy && !after.RemovalUnrequested
 	switch {
 	case after.Key.Engine == record.FormerEngine: // the record only stands for data that are awaited
 		return api.Event{}
@@ -122,7 +122,7 @@ func (b Builder) volumeEvent(before, after *record.Volume) (e api.Event) {
 		return api.Event{}
 	case after.Priority > max(0, before.Priority):
 		e.Message = on + " is now in use"
-	case after.Priority < min(0, before.Priority) && !after.Replica: // a replica waits until the volume is lost
+	case after.Priority < min(0, before.Priority) && !after.Copy: // a replica waits until the volume is lost
 		e.Message = on + " is no longer awaited"
 	default:
 		return api.Event{}

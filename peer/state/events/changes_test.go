@@ -55,7 +55,7 @@ func TestChangesByPeople(t *testing.T) {
 			""},
 		{"a volume that is given up", copied, volume(func(v *record.Volume) { v.Priority = -1 }),
 			"volume.moved volume data on a is no longer awaited"},
-		{"a node gets a copy of it", core.Entry{}, volume(func(v *record.Volume) { v.Priority, v.Replica = -1, true }), ""},
+		{"a node gets a copy of it", core.Entry{}, volume(func(v *record.Volume) { v.Priority, v.Copy = -1, true }), ""},
 		{"a volume is removed", copied, volume(func(v *record.Volume) { v.Removed = true }), "volume.removed volume data on a removed"},
 		{"a node removes a volume that no task has used", volume(func(v *record.Volume) { v.Unused = true }),
 			volume(func(v *record.Volume) { v.Removed = true }), ""},

@@ -1,4 +1,4 @@
-// Package erase is the only place where the contents of a volume, of a replica or of its snapshots are deleted or overwritten.
+// Package erase is the only place where the contents of a volume, of a copy or of its snapshots are deleted or overwritten.
 //
 // Every caller has to give a [Reason], and only this package defines reasons. Data to which none applies must be set aside under another
 // name instead. The linter forbids the other packages below peer/volumes to call os.Remove and its relatives.
@@ -23,7 +23,7 @@ var (
 	UserRequested = Reason{"requested by a user"}
 	// Expired is for deleted data that package trash has kept long enough, or whose disk space is needed.
 	Expired = Reason{"deleted by a user, and no longer kept"}
-	// Replicated is for data of a replica that an update from its primary replaces, after the history has saved them.
+	// Replicated is for data of a copy that an update from its primary replaces, after the history has saved them.
 	Replicated = Reason{"replaced by an update from the primary"}
 	// Superseded is for data that a move has left behind, once package ancestry has proved that the data which replaces it is a later state.
 	Superseded = Reason{"a later state of the same data replaces it"}

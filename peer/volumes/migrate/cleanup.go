@@ -139,7 +139,7 @@ func (mig *Migrator) erasePartial(ctx context.Context, name string, files runtim
 		return err
 	}
 
-	empty := parent.IsEmpty(parent.Data) && parent.IsEmpty(parent.Sibling(paths.ReplicaDir))
+	empty := parent.IsEmpty(parent.Data) && parent.IsEmpty(parent.Sibling(paths.CopyDir))
 	inUse := len(files.Writers) > 0
 	if incarnation == notCreated || !empty || inUse {
 		return nil

@@ -30,7 +30,7 @@ const (
 	progressInterval = 500 * time.Millisecond
 )
 
-// Config configures a [Migrator]. All fields but MayReplace, MovedAwayAt, SetAsideReplica and Trash are required.
+// Config configures a [Migrator]. All fields but MayReplace, MovedAwayAt, SetAsideCopy and Trash are required.
 type Config struct {
 	// MayReplace returns an error if what orch has left on this node under the name of a volume must stay as it is. It may be nil.
 	MayReplace func(ctx context.Context, volume string) error
@@ -44,12 +44,12 @@ type Config struct {
 	IsBeingRemoved func(name string) bool
 	// MovedAwayAt returns when tasks moved away from this node's volume of that name, or the zero time if they never did. It may be nil.
 	MovedAwayAt func(name string) time.Time
-	// SetAsideReplica sets aside this node's replica of a volume, just before a migration installs data in the volume. It may be nil.
-	SetAsideReplica func(ctx context.Context, name string) error
-	Locks           *paths.Locks // the per-volume locks, shared with package replicate
-	Aside           *aside.Saver // preserves the data that a migration would overwrite
-	Trash           *trash.Bin   // gives up deleted data for incoming volumes; may be nil
-	Log             logrus.FieldLogger
+	// SetAsideCopy sets aside this node's copy of a volume, just before a migration installs data in the volume. It may be nil.
+	SetAsideCopy func(ctx context.Context, name string) error
+	Locks        *paths.Locks // the per-volume locks, shared with package replicate
+	Aside        *aside.Saver // preserves the data that a migration would overwrite
+	Trash        *trash.Bin   // gives up deleted data for incoming volumes; may be nil
+	Log          logrus.FieldLogger
 }
 
 // Migrator sends volumes to other nodes, and receives theirs. It stops serving when Config.Tunnel is closed.
@@ -207,7 +207,7 @@ type message struct {
 	Life     int64             // the incarnation with which the receiver's engine creates the volume if it is missing
 	Dir      string            // the host directory that the volume is bound to; "" if the engine chooses it
 	Jobs     []string          // the jobs whose tasks move with the volume
-	Timeline ancestry.Timeline // the ancestry of the data, so that existing replicas accept the new primary
+	Timeline ancestry.Timeline // the ancestry of the data, so that existing copies accept the new primary
 	Outdated bool              // the receiver's data are obsolete, see Volume.Outdated
 	Chosen   bool              // see Volume.TargetChosenByUser
 	Sparse   bool              // always true: 0.9.0 otherwise ignores the timeline, and does not use dirsync.State.Sparse

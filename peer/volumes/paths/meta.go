@@ -16,13 +16,13 @@ type MetaFile string
 
 // The metadata files.
 const (
-	TimelineFile     MetaFile = "orch-timeline" // the snapshot times from which a primary's data descend
-	LineageFile      MetaFile = "orch-lineage"  // the moves that the data has been through
-	LegacySentFile   MetaFile = "orch-sent"     // the last snapshot time that a primary of release 585abb0 has sent
-	PromotionFile    MetaFile = "orch-taken"    // the checksums of a primary's files at the time of its promotion
-	ReplicaStateFile MetaFile = "orch-follows"  // which primary a replica follows, and the ancestry of its data
-	AsideFile        MetaFile = "orch-aside"    // the name of the volume to which data are being set aside
-	transferredFile  MetaFile = "orch-left"     // fingerprints of the data as orch has received or sent them, one per line
+	TimelineFile    MetaFile = "orch-timeline" // the snapshot times from which a primary's data descend
+	LineageFile     MetaFile = "orch-lineage"  // the moves that the data has been through
+	LegacySentFile  MetaFile = "orch-sent"     // the last snapshot time that a primary of release 585abb0 has sent
+	PromotionFile   MetaFile = "orch-taken"    // the checksums of a primary's files at the time of its promotion
+	CopyStateFile   MetaFile = "orch-follows"  // which primary a copy follows, and the ancestry of its data
+	AsideFile       MetaFile = "orch-aside"    // the name of the volume to which data are being set aside
+	transferredFile MetaFile = "orch-left"     // fingerprints of the data as orch has received or sent them, one per line
 )
 
 // LoadMeta decodes a metadata file into v, with gob. If the file is missing or damaged, ok is false and there is no error.
@@ -84,11 +84,11 @@ func (p *Parent) RemoveMeta(files ...MetaFile) (err error) {
 	return err
 }
 
-// RemoveSiblings removes everything that orch keeps next to the volume's data directory, including a replica. The data directory stays.
+// RemoveSiblings removes everything that orch keeps next to the volume's data directory, including a copy. The data directory stays.
 func (p *Parent) RemoveSiblings(why erase.Reason) (err error) {
-	for _, dir := range []string{ReplicaDir, PartialDir, SpareDir} {
+	for _, dir := range []string{CopyDir, PartialDir, SpareDir} {
 		err = errors.Join(err, erase.Tree(why, p.Root, p.Sibling(dir)))
 	}
 	return errors.Join(err,
-		p.RemoveMeta(TimelineFile, LineageFile, LegacySentFile, PromotionFile, ReplicaStateFile, AsideFile, transferredFile))
+		p.RemoveMeta(TimelineFile, LineageFile, LegacySentFile, PromotionFile, CopyStateFile, AsideFile, transferredFile))
 }

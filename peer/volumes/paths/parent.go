@@ -21,7 +21,7 @@ import (
 
 // The directories that orch keeps next to the data directory of a volume.
 const (
-	ReplicaDir = "orch-copy"  // a replica in the format of package snapshot; the volume stays empty, so no container can change it
+	CopyDir    = "orch-copy"  // a copy in the format of package snapshot; the volume stays empty, so no container can change it
 	PartialDir = "orch-part"  // a tree that is still being filled, and will replace the volume's data
 	SpareDir   = "orch-spare" // the volume's former data directory, until it is deleted
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/replicate"
 )
 
-// TestBroken interrupts connections and updates at random times. Whatever happens, the replicas equal one of the snapshots that were
+// TestBroken interrupts connections and updates at random times. Whatever happens, the copies equal one of the snapshots that were
 // sent, and are never older than the last one that was confirmed.
 func TestBroken(t *testing.T) {
 	primary, b := newPair(t)

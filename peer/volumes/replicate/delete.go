@@ -13,7 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Delete deletes a volume with its replica and snapshots, but keeps a bound host directory. The incarnation distinguishes
+// Delete deletes a volume with its copy and snapshots, but keeps a bound host directory. The incarnation distinguishes
 // the volume from a later one of the same name.
 //
 // If why is [erase.UserRequested], the data moves to the trash. Otherwise complete data is first saved in a new volume. Delete can be
@@ -21,7 +21,7 @@ import (
 func (rep *Replicator) Delete(ctx context.Context, volume string, incarnation int64, why erase.Reason) error {
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
 	if errors.Is(err, runtime.ErrNoDirectory) && canRecreateDir(files, incarnation) && !rep.isInTrash(volume, why) {
-		// Recreate the missing data directory, since a replica may be stored next to it.
+		// Recreate the missing data directory, since a copy may be stored next to it.
 		if _, err := rep.cfg.Engine.MakeVolume(ctx, api.NamedVolume(volume, ""), incarnation); err != nil {
 			return err
 		}
@@ -98,14 +98,14 @@ func (rep *Replicator) mayDelete(
 		return files.Made == incarnation, nil
 	}
 
-	// A user's volume is left alone, unless the user has named it or a demotion has turned it into a replica.
+	// A user's volume is left alone, unless the user has named it or a demotion has turned it into a copy.
 	if why == erase.UserRequested {
 		return true, nil
 	}
 	return rep.MayHaveUnsentWrites(ctx, volume)
 }
 
-// deleteFiles deletes a volume whose files this node can access, together with its replica.
+// deleteFiles deletes a volume whose files this node can access, together with its copy.
 func (rep *Replicator) deleteFiles(
 	ctx context.Context, volume string, incarnation int64, files runtime.VolumeFiles, why erase.Reason,
 ) error {
@@ -129,7 +129,7 @@ func (rep *Replicator) deleteFiles(
 
 	rep.markGone(volume)
 	err = rep.removeKeeping(ctx, rep.trashEntry(volume, why), doomedVolume{files: files, parent: parent}, func() error {
-		// Remove the replica first, since an exited container can block the removal of the volume for a day.
+		// Remove the copy first, since an exited container can block the removal of the volume for a day.
 		if err := parent.RemoveSiblings(why); err != nil {
 			return err
 		}
@@ -178,13 +178,13 @@ func (rep *Replicator) reportUndeletedVolume(ctx context.Context, volume string,
 	return nil
 }
 
-// setAsideBeforeDelete moves a volume's data and its complete replica, if any, to new volumes, so that deleting the volume
+// setAsideBeforeDelete moves a volume's data and its complete copy, if any, to new volumes, so that deleting the volume
 // loses nothing.
 func (rep *Replicator) setAsideBeforeDelete(
 	ctx context.Context, volume string, parent *paths.Parent, files runtime.VolumeFiles,
 ) error {
-	// removeReplica sets the replica aside if it is complete.
-	if err := rep.removeReplica(ctx, volume, parent); err != nil {
+	// removeCopy sets the copy aside if it is complete.
+	if err := rep.removeCopy(ctx, volume, parent); err != nil {
 		return err
 	}
 	if dataSurvivesRemoval(files) || parent.IsEmpty(parent.Data) {

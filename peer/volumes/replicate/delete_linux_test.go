@@ -48,7 +48,7 @@ func TestDeleteOfFilesThatCannotBeSeen(t *testing.T) {
 	}
 }
 
-// The engine would delete the replica with the directory above the one that is missing.
+// The engine would delete the copy with the directory above the one that is missing.
 func TestCopyBesideAMissingDirectoryIsSetAside(t *testing.T) {
 	primary, b := newPair(t)
 	primary.write(t, "db", "rows", "copied")
@@ -74,7 +74,7 @@ func (h hooked) Err() error {
 // demoteHalf demotes the volume db, but cannot record that this is done, as if the node had crashed.
 func (n *node) demoteHalf(t *testing.T) {
 	t.Helper()
-	note := filepath.Join(n.At("db"), "..", string(paths.ReplicaStateFile))
+	note := filepath.Join(n.At("db"), "..", string(paths.CopyStateFile))
 	ctx := hooked{t.Context(), func() {
 		if _, err := os.Stat(note); err == nil {
 			testkit.Must(t, os.MkdirAll(note+".new", 0o700))
@@ -143,7 +143,7 @@ func TestDirectoryOfAProjectLosesNothing(t *testing.T) {
 	}
 }
 
-// A file in a btrfs subvolume cannot have a hard link outside of it, so the replica gets a copy of the file.
+// A file in a btrfs subvolume cannot have a hard link outside of it, so the file is duplicated.
 func TestVolumeWithASubvolumeBecomesACopy(t *testing.T) {
 	disk := dirtest.Disk(t, "mkfs.btrfs", "-q")
 	primary, b := newPair(t)
@@ -162,7 +162,7 @@ func TestVolumeWithASubvolumeBecomesACopy(t *testing.T) {
 	}
 }
 
-// Without its index a replica cannot become a tree, but its files may be all that is left.
+// Without its index a copy cannot become a tree, but its files may be all that is left.
 func TestCopyThatHasLostItsNamesIsSetAside(t *testing.T) {
 	for name, spoil := range map[string]func(string) error{
 		"damaged":  func(names string) error { return os.WriteFile(names, []byte("bad"), 0o600) },
@@ -176,7 +176,7 @@ func TestCopyThatHasLostItsNamesIsSetAside(t *testing.T) {
 				primary.settle(t, b)
 			}
 			primary.Close()
-			testkit.Must(t, spoil(filepath.Join(b.At("db"), "..", paths.ReplicaDir, "names")))
+			testkit.Must(t, spoil(filepath.Join(b.At("db"), "..", paths.CopyDir, "names")))
 			testkit.Must(t, b.Delete(t.Context(), "db", 7, erase.Unfinished))
 			files, _ := filepath.Glob(filepath.Join(b.At("db.aside1"), "files/*"))
 			if len(files) != 1 || testkit.Read(t, files[0]) != "copied" {

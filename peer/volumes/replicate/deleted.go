@@ -24,11 +24,11 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// This file moves volumes and replicas into the trash, and out of it again.
+// This file moves volumes and copies into the trash, and out of it again.
 
 // How long files are measured.
 const (
-	measureWait = 3 * time.Second        // to predict whether the duplicate of a replica fits
+	measureWait = 3 * time.Second        // to predict whether the duplicate of a copy fits
 	outcomeWait = 2 * time.Second        // to decide whether a low disk keeps a volume
 	sizeWait    = 300 * time.Millisecond // only to tell users how much stays on the disk
 )
@@ -44,14 +44,14 @@ func (v doomedVolume) losesData() bool {
 	return (v.anonymous || !dataSurvivesRemoval(v.files)) && !v.parent.IsEmpty(v.parent.Data)
 }
 
-// losesReplica reports whether the volume may have a complete replica.
-func (v doomedVolume) losesReplica() bool {
+// losesCopy reports whether the volume may have a complete copy.
+func (v doomedVolume) losesCopy() bool {
 	status, _, err := statusOf(v.parent)
 	return err != nil || status == complete
 }
 
-func replicaPath(parent *paths.Parent) string {
-	return filepath.Join(parent.Name(), parent.Sibling(replicaDir))
+func copyPath(parent *paths.Parent) string {
+	return filepath.Join(parent.Name(), parent.Sibling(copyDir))
 }
 
 // lostDirs lists the directories that the deletion takes from the volume.
@@ -59,8 +59,8 @@ func (v doomedVolume) lostDirs() (dirs []string) {
 	if v.losesData() {
 		dirs = append(dirs, v.files.Dir)
 	}
-	if v.losesReplica() {
-		dirs = append(dirs, replicaPath(v.parent))
+	if v.losesCopy() {
+		dirs = append(dirs, copyPath(v.parent))
 	}
 	return dirs
 }
@@ -170,11 +170,11 @@ func (rep *Replicator) PlanDeletion(ctx context.Context, volume string, anonymou
 	defer cancel()
 	plan.Size, _ = paths.DiskUsageUpTo(sizeCtx, math.MaxInt64, doomed.lostDirs()...) // a partial sum is a lower bound
 
-	if hasCompleteReplica(parent) {
+	if hasCompleteCopy(parent) {
 		ctx, cancel := context.WithTimeout(ctx, measureWait)
 		defer cancel()
 		times, _ := listSnapshots(parent) // no duplicate matches an empty list
-		plan.KeepsSnapshots = rep.hasDuplicate(volume, files, times) || rep.cfg.Trash.FitsDuplicate(ctx, replicaPath(parent))
+		plan.KeepsSnapshots = rep.hasDuplicate(volume, files, times) || rep.cfg.Trash.FitsDuplicate(ctx, copyPath(parent))
 	}
 	return plan, nil
 }
@@ -219,11 +219,11 @@ func (rep *Replicator) removeKeeping(ctx context.Context, entry *trash.Entry, v 
 	return errors.Join(err, removeErr)
 }
 
-// moveTo renames the replica and the data of the volume into an entry. The data directory goes last, since the replica is found by it.
+// moveTo renames the copy and the data of the volume into an entry. The data directory goes last, since the copy is found by it.
 // No empty directory takes its place, so no task can start on the volume if the removal is interrupted.
 func (v doomedVolume) moveTo(entry *trash.Entry) error {
-	if v.losesReplica() {
-		if err := dirsync.RenameDir(replicaPath(v.parent), entry.Path(trash.Replica)); err != nil {
+	if v.losesCopy() {
+		if err := dirsync.RenameDir(copyPath(v.parent), entry.Path(trash.Copy)); err != nil {
 			return err
 		}
 	}
@@ -279,9 +279,9 @@ func (rep *Replicator) DeleteAnonymous(ctx context.Context, entry trash.Entry) e
 	return rep.removeKeeping(ctx, &entry, doomedVolume{files: files, parent: parent, anonymous: true}, remove)
 }
 
-// DeletedSnapshots returns the snapshot times of an entry, the oldest first. It returns none unless the entry has a readable replica.
+// DeletedSnapshots returns the snapshot times of an entry, the oldest first. It returns none unless the entry has a readable copy.
 func DeletedSnapshots(entry trash.Entry) []time.Time {
-	root, err := os.OpenRoot(entry.Path(trash.Replica))
+	root, err := os.OpenRoot(entry.Path(trash.Copy))
 	if err != nil {
 		return nil
 	}
@@ -292,7 +292,7 @@ func DeletedSnapshots(entry trash.Entry) []time.Time {
 }
 
 // RestoreDeleted fills the empty volume entry.RestoringAs. With a zero time it moves the entry's data there. Otherwise it copies that
-// snapshot of the entry's replica. It does nothing if an interrupted call has already moved the data.
+// snapshot of the entry's copy. It does nothing if an interrupted call has already moved the data.
 func (rep *Replicator) RestoreDeleted(ctx context.Context, entry trash.Entry, at time.Time) error {
 	if !at.IsZero() {
 		// An interrupted call may have left its clone.
@@ -300,7 +300,7 @@ func (rep *Replicator) RestoreDeleted(ctx context.Context, entry trash.Entry, at
 			if entry.BoundDir != "" { // whatever lies next to a host directory may be older than the volume
 				return nil
 			}
-			return erase.Tree(erase.Scratch, target.Root, target.Sibling(replicaDir))
+			return erase.Tree(erase.Scratch, target.Root, target.Sibling(copyDir))
 		})
 		if err != nil {
 			return err
@@ -364,13 +364,13 @@ func makeWayForLink(deleted, dataDir string) error {
 	return erase.File(erase.Scratch, parent.Root, parent.Data) // it fails unless the directory is empty
 }
 
-// SettledSnapshots is like [Replicator.Snapshots], but first waits for an update that the replica has acknowledged and not applied yet.
+// SettledSnapshots is like [Replicator.Snapshots], but first waits for an update that the copy has acknowledged and not applied yet.
 func (rep *Replicator) SettledSnapshots(ctx context.Context, volume string) ([]time.Time, error) {
 	limited, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 
 	_ = rep.withParent(limited, volume, func(parent *paths.Parent) error { // Snapshots reports any error
-		return withRoot(parent.Root, parent.Sibling(replicaDir), func(root *os.Root) error {
+		return withRoot(parent.Root, parent.Sibling(copyDir), func(root *os.Root) error {
 			for snapshot.IsUpdating(root) && limited.Err() == nil {
 				timing.Sleep(limited, 20*time.Millisecond)
 			}

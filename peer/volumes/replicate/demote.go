@@ -20,7 +20,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Demotion names the volumes of which this node was the primary until a replica on another node was promoted.
+// Demotion names the volumes of which this node was the primary until a copy on another node was promoted.
 type Demotion struct {
 	Volumes           []string
 	TasksLeftAt       time.Time // when the tasks moved away from this node
@@ -47,11 +47,11 @@ func (g *volumeGroup) markTransferred(ctx context.Context) error {
 	return nil
 }
 
-// Demote turns the volumes of a former primary into replicas in place, and returns the volumes that it has handled.
+// Demote turns the volumes of a former primary into copies in place, and returns the volumes that it has handled.
 // It can be called again after an error.
 //
-// No data is copied, so the replicas are complete at once and have the same snapshot time. Files that the new primary
-// lacks are set aside later, before it changes the replicas.
+// No data is copied, so the copies are complete at once and have the same snapshot time. Files that the new primary
+// lacks are set aside later, before it changes the copies.
 func (rep *Replicator) Demote(ctx context.Context, d Demotion) (demoted []string, err error) {
 	_, unlock := rep.lockVolumes(ctx, slices.Sorted(slices.Values(d.Volumes)))
 	defer unlock()
@@ -63,7 +63,7 @@ func (rep *Replicator) Demote(ctx context.Context, d Demotion) (demoted []string
 	return demoted, err
 }
 
-// demoteLocked converts volumes into replicas after their tasks have moved to another node. It checks all volumes before
+// demoteLocked converts volumes into copies after their tasks have moved to another node. It checks all volumes before
 // changing any, and returns the names of those that it did not skip. The caller must hold the locks of the volumes.
 func (rep *Replicator) demoteLocked(ctx context.Context, demotion Demotion) ([]string, error) {
 	var names []string
@@ -100,7 +100,7 @@ func (rep *Replicator) demoteLocked(ctx context.Context, demotion Demotion) ([]s
 	return names, nil
 }
 
-// demoteOne converts one volume into a replica after its tasks have moved to another node.
+// demoteOne converts one volume into a copy after its tasks have moved to another node.
 func (rep *Replicator) demoteOne(ctx context.Context, name string, parent *paths.Parent, demotion Demotion) error {
 	content, err := parent.Content()
 	if err != nil {
@@ -114,8 +114,8 @@ func (rep *Replicator) demoteOne(ctx context.Context, name string, parent *paths
 	return rep.convertOrSetAside(ctx, name, parent, conversion{takenAt: demotion.FinalSnapshotTime, sentAsSnapshot: unchangedSinceSent})
 }
 
-// MayHaveUnsentWrites reports whether the replica of a volume comes from a demotion, and has had no update since.
-// Such a replica may contain writes that the primary never had.
+// MayHaveUnsentWrites reports whether the copy of a volume comes from a demotion, and has had no update since.
+// Such a copy may contain writes that the primary never had.
 func (rep *Replicator) MayHaveUnsentWrites(ctx context.Context, volume string) (bool, error) {
 	parent, err := rep.openParent(ctx, volume)
 	if err != nil {
@@ -123,18 +123,18 @@ func (rep *Replicator) MayHaveUnsentWrites(ctx context.Context, volume string) (
 	}
 	defer parent.Close()
 
-	state, err := loadReplicaState(parent)
+	state, err := loadCopyState(parent)
 	return state.Unproven, err
 }
 
-// A conversion describes the data that is being turned into a replica.
+// A conversion describes the data that is being turned into a copy.
 type conversion struct {
-	takenAt        time.Time     // the snapshot time of the new replica
+	takenAt        time.Time     // the snapshot time of the new copy
 	sentAsSnapshot bool          // the data is exactly what this node has sent as that snapshot
 	sentInMove     ancestry.Move // the move that sent exactly this data, if the primary's data descends from it; or zero
 }
 
-// snapshotTime returns the time to give the first snapshot of the new replica. The time is never before the last snapshot
+// snapshotTime returns the time to give the first snapshot of the new copy. The time is never before the last snapshot
 // in the timeline, the data's history.
 func (c conversion) snapshotTime(now time.Time, timeline ancestry.Timeline) time.Time {
 	at := c.takenAt
@@ -150,9 +150,9 @@ func (c conversion) snapshotTime(now time.Time, timeline ancestry.Timeline) time
 }
 
 // convertOrSetAside empties a volume whose live data is now on another node. If the local data shares a history with the
-// live data, it is converted into a replica. Otherwise it is saved in a new volume.
+// live data, it is converted into a copy. Otherwise it is saved in a new volume.
 func (rep *Replicator) convertOrSetAside(ctx context.Context, name string, parent *paths.Parent, data conversion) error {
-	state, err := loadReplicaState(parent)
+	state, err := loadCopyState(parent)
 	if err != nil {
 		return err
 	}
@@ -168,7 +168,7 @@ func (rep *Replicator) convertOrSetAside(ctx context.Context, name string, paren
 	if err != nil {
 		return err
 	}
-	if err := rep.removeReplica(ctx, name, parent); err != nil {
+	if err := rep.removeCopy(ctx, name, parent); err != nil {
 		return err
 	}
 
@@ -181,12 +181,12 @@ func (rep *Replicator) convertOrSetAside(ctx context.Context, name string, paren
 			return rep.setLeftoverAside(ctx, name, parent)
 		}
 	}
-	return rep.convertToReplica(ctx, name, parent, data, timeline)
+	return rep.convertToCopy(ctx, name, parent, data, timeline)
 }
 
-// convertToReplica creates a replica from the data of a volume, and then empties the volume. The timeline is the snapshot
+// convertToCopy creates a copy from the data of a volume, and then empties the volume. The timeline is the snapshot
 // history of that data.
-func (rep *Replicator) convertToReplica(
+func (rep *Replicator) convertToCopy(
 	ctx context.Context, name string, parent *paths.Parent, data conversion, timeline ancestry.Timeline,
 ) error {
 	snapshotTime := data.snapshotTime(rep.now(), timeline)
@@ -197,7 +197,7 @@ func (rep *Replicator) convertToReplica(
 	}
 
 	// Save the state first, so that an interrupted conversion can be recognized.
-	state := replicaState{
+	state := copyState{
 		Tenure:   tenure,
 		Timeline: timeline.Resume(snapshotTime),
 		Unproven: !data.sentAsSnapshot, // the data may have writes that no other node has
@@ -206,14 +206,14 @@ func (rep *Replicator) convertToReplica(
 		Adopted:  identity,
 	}
 	err = errors.Join(
-		parent.SaveMeta(paths.ReplicaStateFile, state),
-		parent.Mkdir(parent.Sibling(replicaDir), 0o700),
+		parent.SaveMeta(paths.CopyStateFile, state),
+		parent.Mkdir(parent.Sibling(copyDir), 0o700),
 	)
 	if err != nil {
 		return err
 	}
 
-	if err := linkIntoReplica(ctx, parent, snapshotTime); err != nil {
+	if err := linkIntoCopy(ctx, parent, snapshotTime); err != nil {
 		return err
 	}
 	if err := emptyConvertedVolume(ctx, parent); err != nil {
@@ -222,20 +222,20 @@ func (rep *Replicator) convertToReplica(
 	return rep.finishConversion(ctx, name, parent, state)
 }
 
-// linkIntoReplica makes the files of a volume the first snapshot in its empty replica directory.
-func linkIntoReplica(ctx context.Context, parent *paths.Parent, snapshotTime time.Time) error {
-	replica, err := parent.OpenRoot(parent.Sibling(replicaDir))
+// linkIntoCopy makes the files of a volume the first snapshot in its empty copy directory.
+func linkIntoCopy(ctx context.Context, parent *paths.Parent, snapshotTime time.Time) error {
+	volumeCopy, err := parent.OpenRoot(parent.Sibling(copyDir))
 	if err != nil {
 		return err
 	}
-	defer replica.Close()
+	defer volumeCopy.Close()
 
 	return withRoot(parent.Root, parent.Data, func(data *os.Root) error {
-		return snapshot.Adopt(replica, data, snapshotTime, ctx.Err)
+		return snapshot.Adopt(volumeCopy, data, snapshotTime, ctx.Err)
 	})
 }
 
-// setLeftoverAside sets aside the old data of a volume that is about to get a replica.
+// setLeftoverAside sets aside the old data of a volume that is about to get a copy.
 func (rep *Replicator) setLeftoverAside(ctx context.Context, name string, parent *paths.Parent) error {
 	content, err := parent.Content()
 	if err != nil {
@@ -249,8 +249,8 @@ func (rep *Replicator) setLeftoverAside(ctx context.Context, name string, parent
 	return rep.cfg.Aside.Move(ctx, name, parent, parent.Data, description)
 }
 
-// emptyConvertedVolume empties a volume whose files were just linked into a replica. It atomically swaps the data
-// directory with an empty one. It fails if files were created meanwhile, since the replica lacks them.
+// emptyConvertedVolume empties a volume whose files were just linked into a copy. It atomically swaps the data
+// directory with an empty one. It fails if files were created meanwhile, since the copy lacks them.
 func emptyConvertedVolume(ctx context.Context, parent *paths.Parent) error {
 	emptyDir := parent.Sibling(paths.SpareDir)
 	err := errors.Join(
@@ -275,9 +275,9 @@ func emptyConvertedVolume(ctx context.Context, parent *paths.Parent) error {
 	return parent.Swap(parent, emptyDir)
 }
 
-// filesCreatedSinceConversion lists the files that a program has created in dir since the replica was made from that directory.
+// filesCreatedSinceConversion lists the files that a program has created in dir since the copy was made from that directory.
 func filesCreatedSinceConversion(ctx context.Context, parent *paths.Parent, dir string) ([]string, error) {
-	// The replica has hard links to the converted files, so only a file with a single link can be new.
+	// The copy has hard links to the converted files, so only a file with a single link can be new.
 	candidates := filesWithOneLink(parent, dir)
 	if len(candidates) == 0 {
 		return nil, nil
@@ -295,9 +295,9 @@ func filesCreatedSinceConversion(ctx context.Context, parent *paths.Parent, dir 
 	}
 
 	// Files in btrfs subvolumes were copied instead of linked. Recognize them by size and mtime.
-	inReplica, err := store.Names() // an error is returned below, with the candidates
+	inCopy, err := store.Names() // an error is returned below, with the candidates
 	for name, info := range candidates {
-		entry, ok := inReplica[name]
+		entry, ok := inCopy[name]
 		if !ok {
 			continue
 		}
@@ -325,9 +325,9 @@ func filesWithOneLink(parent *paths.Parent, dir string) map[string]fs.FileInfo {
 	return files
 }
 
-// finishConversion cleans up after a volume's data was converted into a replica. It removes the former data directory, and
+// finishConversion cleans up after a volume's data was converted into a copy. It removes the former data directory, and
 // the metadata that only a primary needs. It does nothing if no conversion is in progress.
-func (rep *Replicator) finishConversion(ctx context.Context, name string, parent *paths.Parent, state replicaState) error {
+func (rep *Replicator) finishConversion(ctx context.Context, name string, parent *paths.Parent, state copyState) error {
 	if !state.Adopting {
 		return nil
 	}
@@ -352,6 +352,6 @@ func (rep *Replicator) finishConversion(ctx context.Context, name string, parent
 		erase.Tree(erase.Scratch, parent.Root, formerData),
 		parent.RemoveMeta(paths.TimelineFile, paths.LineageFile, paths.LegacySentFile, paths.PromotionFile),
 		parent.MarkForeign(),
-		parent.SaveMeta(paths.ReplicaStateFile, state),
+		parent.SaveMeta(paths.CopyStateFile, state),
 	)
 }

@@ -22,22 +22,22 @@ import (
 // exportPauses is how often an export freezes the containers before it gives up.
 const exportPauses = 3
 
-// An Exporter writes volumes and snapshots as tar archives. Unless the data is at rest, it first makes a temporary replica next to the
+// An Exporter writes volumes and snapshots as tar archives. Unless the data is at rest, it first makes a temporary copy next to the
 // volume, so that a slow reader holds up neither tasks nor snapshots.
 type Exporter struct {
 	rep       *Replicator
-	markers   string // a directory with a file for each temporary replica, which contains its path
+	markers   string // a directory with a file for each temporary copy, which contains its path
 	leftovers []os.DirEntry
 	roomAt    func(path string) (disk.Room, error)
 }
 
-// NewExporter returns an Exporter that notes its temporary replicas in the directory markers, which it creates on demand.
+// NewExporter returns an Exporter that notes its temporary copies in the directory markers, which it creates on demand.
 func NewExporter(rep *Replicator, markers string, roomAt func(path string) (disk.Room, error)) *Exporter {
 	leftovers, _ := os.ReadDir(markers) // without the directory there are no markers
 	return &Exporter{rep: rep, markers: markers, leftovers: leftovers, roomAt: roomAt}
 }
 
-// RemoveLeftovers removes the temporary replicas of an agent that has crashed.
+// RemoveLeftovers removes the temporary copies of an agent that has crashed.
 func (x *Exporter) RemoveLeftovers() {
 	for _, marker := range x.leftovers {
 		x.removeScratch(marker.Name())
@@ -94,7 +94,7 @@ func (x *Exporter) checkInPlace(ctx context.Context, name string, data *os.Root)
 	return files.Writers, nil
 }
 
-// capture takes a snapshot of a volume that is in use into an empty store. Its group is its own, so the volume's replicas are not affected.
+// capture takes a snapshot of a volume that is in use into an empty store. Its group is its own, so the volume's copies are not affected.
 func (x *Exporter) capture(
 	ctx context.Context, name string, data *os.Root, maxPause time.Duration, store *snapshot.Store, checkRoom func(int64) error,
 ) error {
@@ -161,11 +161,11 @@ func (x *Exporter) SnapshotOf(ctx context.Context, name string, at time.Time, w 
 	return x.Snapshot(ctx, dir, at, w)
 }
 
-// Snapshot writes a snapshot from the replica next to a data directory. The replica can be updated meanwhile.
+// Snapshot writes a snapshot from the copy next to a data directory. The copy can be updated meanwhile.
 func (x *Exporter) Snapshot(ctx context.Context, dataDir string, at time.Time, w io.Writer) error {
-	replica := siblingPath(dataDir, replicaDir)
+	volumeCopy := siblingPath(dataDir, copyDir)
 	return x.viaScratch(ctx, dataDir, w, func(scratch string, checkRoom func(int64) error) (*snapshot.Store, error) {
-		size, err := paths.DiskUsage(ctx, snapshot.FilesIn(replica))
+		size, err := paths.DiskUsage(ctx, snapshot.FilesIn(volumeCopy))
 		if err != nil {
 			return nil, err
 		}
@@ -174,7 +174,7 @@ func (x *Exporter) Snapshot(ctx context.Context, dataDir string, at time.Time, w
 		}
 
 		clone := func(root *os.Root, from, to string) error { return snapshot.Clone(ctx, root, from, to) }
-		if err := paths.InCommonRoot(replica, scratch, clone); err != nil {
+		if err := paths.InCommonRoot(volumeCopy, scratch, clone); err != nil {
 			return nil, err
 		}
 		store, err := openScratch(scratch, checkRoom)
@@ -190,7 +190,7 @@ func siblingPath(dataDir, name string) string {
 	return filepath.Join(filepath.Dir(dataDir), parent.Sibling(name))
 }
 
-// openScratch opens a temporary replica, which stops changing once the disk is nearly full.
+// openScratch opens a temporary copy, which stops changing once the disk is nearly full.
 func openScratch(dir string, checkRoom func(int64) error) (*snapshot.Store, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -206,11 +206,11 @@ func openScratch(dir string, checkRoom func(int64) error) (*snapshot.Store, erro
 	return store, nil
 }
 
-// A scratchFiller makes a replica in an empty directory. It returns the store if it has opened one, even with an error. The function
+// A scratchFiller makes a copy in an empty directory. It returns the store if it has opened one, even with an error. The function
 // checkRoom fails if the export is canceled, or the disk cannot take so many more bytes.
 type scratchFiller func(dir string, checkRoom func(bytes int64) error) (*snapshot.Store, error)
 
-// viaScratch has fill make a temporary replica next to a data directory, and writes its snapshot.
+// viaScratch has fill make a temporary copy next to a data directory, and writes its snapshot.
 func (x *Exporter) viaScratch(ctx context.Context, dataDir string, w io.Writer, fill scratchFiller) error {
 	id := rand.Text()
 	scratch := siblingPath(dataDir, "orch-export-"+id)
@@ -276,7 +276,7 @@ func ExportDir(dir string, w io.Writer) error {
 	return dirsync.WriteArchive(w, root, func() error { return nil })
 }
 
-// removeScratch removes a temporary replica, and then its marker. After a failure, the next agent tries again.
+// removeScratch removes a temporary copy, and then its marker. After a failure, the next agent tries again.
 func (x *Exporter) removeScratch(id string) {
 	marker := filepath.Join(x.markers, id)
 	scratch, err := os.ReadFile(marker)

@@ -47,7 +47,7 @@ func (n *node) setFreezer(t *testing.T, f runtime.Freezer) {
 	t.Cleanup(n.Close)
 }
 
-// wantPromoted promotes the replica of db, and fails the test unless it then equals the primary's volume.
+// wantPromoted promotes the copy of db, and fails the test unless it then equals the primary's volume.
 func (n *node) wantPromoted(t *testing.T, primary *node) {
 	t.Helper()
 	n.promote(t)

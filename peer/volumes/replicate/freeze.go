@@ -68,7 +68,7 @@ func (g *volumeGroup) freeze(ctx context.Context, maxPause time.Duration) (runti
 	return runtime.Frozen{Resume: resume}, err
 }
 
-// lastRound sends everything that the replicas lack, after the tasks have stopped.
+// lastRound sends everything that the copies lack, after the tasks have stopped.
 func (g *volumeGroup) lastRound(ctx context.Context) error {
 	g.dirty = true // even a round that fails may have sent steps
 	for i, source := range g.sources {
@@ -140,7 +140,7 @@ func slowPauseHint(volume string, source *dirsync.Source, watchErr error) string
 const (
 	minBackoff  = time.Minute // the wait after the first failure; it doubles with each further one
 	maxBackoff  = time.Hour
-	resyncAfter = 5 // after so many consecutive failures the replicas are reconnected, which discards their pending deltas
+	resyncAfter = 5 // after so many consecutive failures the copies are reconnected, which discards their pending deltas
 )
 
 // pauseBackoff delays the updates of a volume group after paused rounds have failed with errPauseExceeded.
@@ -164,7 +164,7 @@ func (b *pauseBackoff) checkRetryDue(now time.Time, maxPause time.Duration) erro
 
 // record notes the result of an attempt to take a snapshot while containers are paused. If the attempt exceeded its
 // limits, the next one is delayed. After every resyncAfter such failures it returns true, and the caller should reconnect
-// the replicas.
+// the copies.
 func (b *pauseBackoff) record(now time.Time, maxPause time.Duration, err error) bool {
 	if err == nil {
 		*b = pauseBackoff{}

@@ -24,7 +24,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/volumetest"
 )
 
-// sendToNode sends bytes to a new node that accepts replicas of the volumes db and own, and returns its response. It checks that the
+// sendToNode sends bytes to a new node that accepts copies of the volumes db and own, and returns its response. It checks that the
 // volume own, which has a user's file, stays as it is.
 func sendToNode(t *testing.T, id protocol.ID, stream []byte) (n *volumetest.Node, response *gob.Decoder) {
 	t.Helper()
@@ -47,7 +47,7 @@ func sendToNode(t *testing.T, id protocol.ID, stream []byte) (n *volumetest.Node
 }
 
 // FuzzReceive sends a node arbitrary bytes as replication messages. They must not reach the data directories of its volumes, and it must
-// create no other volume than the one of which it accepts a replica.
+// create no other volume than the one of which it accepts a copy.
 func FuzzReceive(f *testing.F) {
 	first := func(volume string) message {
 		return message{Volumes: []string{volume}, Dirs: []string{""}, Timelines: []ancestry.Timeline{{{From: 1, To: 9}}}, Version: version}

@@ -31,12 +31,12 @@ type volumeGroup struct {
 
 	// The fields below belong to whoever holds lock, by having sent to it.
 	volumes      []*volume
-	sources      []*dirsync.Source // for each volume, the source that all replicas in sync share; nil if none is in sync
+	sources      []*dirsync.Source // for each volume, the source that all copies in sync share; nil if none is in sync
 	remotes      map[peer.ID]*remote
 	caughtUp     chan struct{} // is signalled when a remote has caught up or failed
-	snapshotTime time.Time     // the time of the last snapshot that a replica has confirmed
-	latest       time.Time     // no replica has a snapshot later than this
-	continuous   bool          // some replica has been connected ever since the snapshot at latest
+	snapshotTime time.Time     // the time of the last snapshot that a copy has confirmed
+	latest       time.Time     // no copy has a snapshot later than this
+	continuous   bool          // some copy has been connected ever since the snapshot at latest
 	dirty        bool          // something has changed since snapshotTime
 	sent         int64         // compressed bytes sent by the current update
 	backoff      pauseBackoff
@@ -220,7 +220,7 @@ func (g *volumeGroup) open(ctx context.Context) error {
 		}
 		g.volumes = append(g.volumes, volume)
 
-		// Even if the clock is behind after a restart, new snapshots must not appear older than that of an unreachable replica. A mark far
+		// Even if the clock is behind after a restart, new snapshots must not appear older than that of an unreachable copy. A mark far
 		// beyond the timeline is only the time at which the file was written.
 		saved, marked := volume.timeline.Last(), toSnapshotTime(ancestry.MarkedUpdate(volume.parent))
 		g.advanceLatest(saved)
@@ -231,7 +231,7 @@ func (g *volumeGroup) open(ctx context.Context) error {
 	return nil
 }
 
-// advanceLatest records that a replica may have a snapshot with the given time.
+// advanceLatest records that a copy may have a snapshot with the given time.
 func (g *volumeGroup) advanceLatest(snapshotTime time.Time) {
 	if snapshotTime.After(g.latest) {
 		g.latest = snapshotTime
@@ -270,8 +270,8 @@ func (rep *Replicator) openVolume(ctx context.Context, name string, files runtim
 		return nil, err
 	}
 
-	// A replica may be left over from before this node became the primary.
-	if err := rep.removeReplica(ctx, name, parent); err != nil {
+	// A copy may be left over from before this node became the primary.
+	if err := rep.removeCopy(ctx, name, parent); err != nil {
 		opened.close()
 		return nil, err
 	}
@@ -305,7 +305,7 @@ func (g *volumeGroup) setPeers(request Update) {
 	}
 }
 
-// reconnect replaces the broken connections to nodes whose replicas had been up to date. It reports whether it replaced
+// reconnect replaces the broken connections to nodes whose copies had been up to date. It reports whether it replaced
 // any.
 func (g *volumeGroup) reconnect(request Update) bool {
 	reconnected := false

@@ -17,7 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// Earlier snapshots are restored from a replica's current files, which a promotion gives to the tasks. So the replica is first duplicated
+// Earlier snapshots are restored from a copy's current files, which a promotion gives to the tasks. So the copy is first duplicated
 // into the trash, where its snapshots remain a part of the volume's history.
 
 // duplicateWait is how long a failover waits for the duplicates of a volume group. They begin long before, in [Replicator.PrepareFailover].
@@ -26,7 +26,7 @@ const duplicateWait = time.Minute
 // ErrNoSpaceForDuplicate is the error of [Replicator.SaveSnapshots] if the trash could not keep the duplicate.
 var ErrNoSpaceForDuplicate = errors.New("the disk has too little space for a duplicate")
 
-// SaveSnapshots duplicates the replica of entry.Volume into the trash, unless that has been done. The duplicate shares none of the current
+// SaveSnapshots duplicates the copy of entry.Volume into the trash, unless that has been done. The duplicate shares none of the current
 // files, so tasks cannot change it, and a promotion takes no longer than without it.
 func (rep *Replicator) SaveSnapshots(ctx context.Context, entry trash.Entry) error {
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, entry.Volume)
@@ -49,23 +49,23 @@ func (rep *Replicator) SaveSnapshots(ctx context.Context, entry trash.Entry) err
 	}
 	rep.purgeRedundant(rep.duplicatesOf(entry.Volume, files), times)
 
-	if !rep.cfg.Trash.FitsDuplicate(ctx, replicaPath(parent)) {
+	if !rep.cfg.Trash.FitsDuplicate(ctx, copyPath(parent)) {
 		return ErrNoSpaceForDuplicate
 	}
 	entry.VolumeIncarnation = files.Made
 	return rep.cfg.Trash.Add(entry, files, func(entry *trash.Entry) error {
 		staging := entry.Path(paths.PartialDir)
-		err := paths.InCommonRoot(replicaPath(parent), staging, func(root *os.Root, from, to string) error {
+		err := paths.InCommonRoot(copyPath(parent), staging, func(root *os.Root, from, to string) error {
 			return snapshot.Duplicate(ctx, root, from, to)
 		})
 		if err != nil {
 			return err
 		}
-		return dirsync.RenameDir(staging, entry.Path(trash.Replica))
+		return dirsync.RenameDir(staging, entry.Path(trash.Copy))
 	})
 }
 
-// duplicatesOf lists the duplicates of a volume's replica, but not those of an earlier volume with the same name.
+// duplicatesOf lists the duplicates of a volume's copy, but not those of an earlier volume with the same name.
 func (rep *Replicator) duplicatesOf(volume string, files runtime.VolumeFiles) []trash.Entry {
 	return slices.DeleteFunc(rep.cfg.Trash.List(), func(entry trash.Entry) bool {
 		return entry.Kind != api.DeletedKindSnapshots || entry.Volume != volume || entry.VolumeIncarnation != files.Made
@@ -79,7 +79,7 @@ func (rep *Replicator) hasDuplicate(volume string, files runtime.VolumeFiles, ti
 	})
 }
 
-// purgeRedundant erases the duplicates that reach no further back than the replica, whose snapshots have these times.
+// purgeRedundant erases the duplicates that reach no further back than the copy, whose snapshots have these times.
 func (rep *Replicator) purgeRedundant(duplicates []trash.Entry, times []time.Time) {
 	for _, entry := range duplicates {
 		if saved := DeletedSnapshots(entry); len(saved) > 0 && slices.ContainsFunc(times, saved[0].Equal) {
@@ -88,7 +88,7 @@ func (rep *Replicator) purgeRedundant(duplicates []trash.Entry, times []time.Tim
 	}
 }
 
-// PrepareFailover saves the snapshots of replicas whose primary is unreachable, so that a failover does not have to wait for that.
+// PrepareFailover saves the snapshots of copies whose primary is unreachable, so that a failover does not have to wait for that.
 func (rep *Replicator) PrepareFailover(ctx context.Context, volumes []string) (err error) {
 	if slices.ContainsFunc(volumes, rep.duplicating.IsLocked) {
 		return nil // an earlier call or a promotion is at work
@@ -112,7 +112,7 @@ func (rep *Replicator) awaitDuplicates(ctx context.Context, volumes []string) (u
 	return unlock
 }
 
-// keepSnapshots saves the snapshots of replicas that a failover is about to promote. A failure does not stop the failover.
+// keepSnapshots saves the snapshots of copies that a failover is about to promote. A failure does not stop the failover.
 func (rep *Replicator) keepSnapshots(ctx context.Context, volumes []string) {
 	for _, name := range volumes {
 		err := rep.cfg.KeepSnapshots(ctx, name)
@@ -128,7 +128,7 @@ func (rep *Replicator) keepSnapshots(ctx context.Context, volumes []string) {
 	}
 }
 
-// dropFailoverDuplicates undoes [Replicator.PrepareFailover] for a replica that a primary is about to update.
+// dropFailoverDuplicates undoes [Replicator.PrepareFailover] for a copy that a primary is about to update.
 func (rep *Replicator) dropFailoverDuplicates(ctx context.Context, volume string) {
 	_, unlock := rep.duplicating.Acquire(ctx, volume)
 	defer unlock()
@@ -143,7 +143,7 @@ func (rep *Replicator) dropFailoverDuplicates(ctx context.Context, volume string
 }
 
 // History returns the times of all snapshots of a volume that [Replicator.Restore] can restore on this node, the oldest first. They are
-// those of its replica, and those that were saved before a promotion.
+// those of its copy, and those that were saved before a promotion.
 func (rep *Replicator) History(ctx context.Context, volume string) ([]time.Time, error) {
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
 	if errors.Is(err, runtime.ErrNoVolume) {
@@ -161,7 +161,7 @@ func (rep *Replicator) History(ctx context.Context, volume string) ([]time.Time,
 	return slices.CompactFunc(times, time.Time.Equal), err
 }
 
-// snapshotSource returns the data directory whose replica has a snapshot of [Replicator.History]: the volume's own, or a duplicate's.
+// snapshotSource returns the data directory whose copy has a snapshot of [Replicator.History]: the volume's own, or a duplicate's.
 func (rep *Replicator) snapshotSource(ctx context.Context, volume string, at time.Time) (string, error) {
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, volume)
 	if err != nil {

@@ -9,19 +9,19 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 
-// A replica vanishes with its volume if somebody runs docker volume prune. To notice that, the node keeps a marker file for each complete
-// replica in Config.Dir. The file is named after the volume and holds its incarnation. It is emptied when orch itself removes or promotes
-// the replica.
+// A copy vanishes with its volume if somebody runs docker volume prune. To notice that, the node keeps a marker file for each complete
+// copy in Config.Dir. The file is named after the volume and holds its incarnation. It is emptied when orch itself removes or promotes
+// the copy.
 
-// markComplete records in a marker file that this node has a complete replica of a volume.
+// markComplete records in a marker file that this node has a complete copy of a volume.
 func (rep *Replicator) markComplete(volume string) {
 	rep.writeMarker(volume, fmt.Sprint(rep.volumeInfo(volume).Incarnation))
 }
 
-// markGone empties the marker file of a volume, since this node is no longer expected to have a complete replica.
+// markGone empties the marker file of a volume, since this node is no longer expected to have a complete copy.
 func (rep *Replicator) markGone(volume string) { rep.writeMarker(volume, "") }
 
-// reportIfLost is called when this node finds no complete replica of a volume. It publishes an event if the marker says that it had one.
+// reportIfLost is called when this node finds no complete copy of a volume. It publishes an event if the marker says that it had one.
 func (rep *Replicator) reportIfLost(volume string) {
 	if rep.markedIncarnation(volume) == fmt.Sprint(rep.volumeInfo(volume).Incarnation) {
 		rep.notify(volume, api.EventVolumeDamaged,
@@ -38,8 +38,8 @@ func (rep *Replicator) markedIncarnation(volume string) string {
 	return string(b)
 }
 
-// writeMarker notes in a file outside the volume whether this node has a complete replica, so that the replica's
-// disappearance can be noticed. The incarnation identifies the volume, and is "" if there is no replica. A failure is only
+// writeMarker notes in a file outside the volume whether this node has a complete copy, so that the copy's
+// disappearance can be noticed. The incarnation identifies the volume, and is "" if there is no copy. A failure is only
 // logged.
 func (rep *Replicator) writeMarker(volume, incarnation string) {
 	if rep.cfg.Dir == "" { // markers are disabled

@@ -12,22 +12,22 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
 )
 
-// An Origin says which data a replica has. The zero value means that the replica may follow any primary.
+// An Origin says which data a copy has. The zero value means that the copy may follow any primary.
 type Origin struct {
-	Tenure       string    // see replicaState
+	Tenure       string    // see copyState
 	TakenAt      time.Time // the data was the same from this time until SnapshotTime
 	SnapshotTime time.Time
 }
 
-// OriginOf returns the origin of this node's replica of a volume.
+// OriginOf returns the origin of this node's copy of a volume.
 func (rep *Replicator) OriginOf(ctx context.Context, volume string) (origin Origin, err error) {
 	err = rep.withParent(ctx, volume, func(parent *paths.Parent) error {
-		state, err := loadReplicaState(parent)
+		state, err := loadCopyState(parent)
 		if err != nil || state.Unproven || state.SentIn != 0 {
-			return err // the replica is a former primary, and has not followed the present one yet
+			return err // the copy is a former primary, and has not followed the present one yet
 		}
 
-		return withRoot(parent.Root, parent.Sibling(replicaDir), func(root *os.Root) error {
+		return withRoot(parent.Root, parent.Sibling(copyDir), func(root *os.Root) error {
 			snapshotTime, err := snapshot.Time([]*os.Root{root})
 			if err != nil || snapshotTime.IsZero() || state.Cleared.Equal(snapshotTime) {
 				return err
@@ -41,16 +41,16 @@ func (rep *Replicator) OriginOf(ctx context.Context, volume string) (origin Orig
 	return origin, err
 }
 
-// IsBehind reports whether this node's volume does not descend from a replica, although nobody has chosen it over the replica.
-func (rep *Replicator) IsBehind(ctx context.Context, volume string, replica Origin) (isBehind bool, err error) {
-	state := replicaState{Tenure: replica.Tenure}
-	if replica.SnapshotTime.IsZero() || state.mustFollowPrimary(rep.volumeInfo(volume)) {
+// IsBehind reports whether this node's volume does not descend from a copy, although nobody has chosen it over the copy.
+func (rep *Replicator) IsBehind(ctx context.Context, volume string, volumeCopy Origin) (isBehind bool, err error) {
+	state := copyState{Tenure: volumeCopy.Tenure}
+	if volumeCopy.SnapshotTime.IsZero() || state.mustFollowPrimary(rep.volumeInfo(volume)) {
 		return false, nil
 	}
 
 	err = rep.withParent(ctx, volume, func(parent *paths.Parent) error {
 		timeline, err := ancestry.LoadTimeline(parent)
-		isBehind = !admission{timeline: timeline, takenAt: replica.TakenAt, snapshotTime: replica.SnapshotTime}.isSafeToOverwrite(state)
+		isBehind = !admission{timeline: timeline, takenAt: volumeCopy.TakenAt, snapshotTime: volumeCopy.SnapshotTime}.isSafeToOverwrite(state)
 		return err
 	})
 	return isBehind, err

@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 	os.Exit(testkit.RunUncached(m))
 }
 
-// TestPrograms replicates the data of programs while they write, and checks the replicas. Every row that was durable before the snapshot
+// TestPrograms replicates the data of programs while they write, and checks the copies. Every row that was durable before the snapshot
 // has to be there, and none that came later. The programs run in containers of the engine on this machine.
 func TestPrograms(t *testing.T) {
 	for _, p := range volumetest.Programs {
@@ -45,7 +45,7 @@ func TestPrograms(t *testing.T) {
 			r := newRig(t)
 			safe := r.start(t, p)
 			for i := range 2 {
-				for range i { // the promoted replica has got no, one or several deltas
+				for range i { // the promoted copy has got no, one or several deltas
 					r.update(t)
 				}
 				least := safe.Load()
@@ -154,7 +154,7 @@ func (r *rig) update(t testing.TB) replicate.UpdateResult {
 	return out
 }
 
-// check promotes the replica, and has the program check its data. The next update makes a new replica.
+// check promotes the copy, and has the program check its data. The next update makes a new copy.
 func (r *rig) check(t testing.TB, p volumetest.Program) string {
 	t.Helper()
 	_, err := r.copy.Promote(t.Context(), []string{r.volume})

@@ -17,10 +17,10 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// SnapshotTime returns the time of the snapshot that this node's replicas of a volume group share, or the zero time if one of them is not
+// SnapshotTime returns the time of the snapshot that this node's copies of a volume group share, or the zero time if one of them is not
 // complete. volumes must be all volumes of the group.
 func (rep *Replicator) SnapshotTime(ctx context.Context, volumes []string) (at time.Time, err error) {
-	roots, err := rep.openReplicas(ctx, volumes)
+	roots, err := rep.openCopies(ctx, volumes)
 	if err != nil || len(roots) == 0 {
 		return at, err
 	}
@@ -28,23 +28,23 @@ func (rep *Replicator) SnapshotTime(ctx context.Context, volumes []string) (at t
 	return snapshot.Time(roots)
 }
 
-// PromoteOptions says under which conditions replicas are promoted.
+// PromoteOptions says under which conditions copies are promoted.
 type PromoteOptions struct {
-	Planned      bool // a planned move: the primary has just verified and updated the replicas, so they are not read again
+	Planned      bool // a planned move: the primary has just verified and updated the copies, so they are not read again
 	Failover     bool // this node fails over by itself, and accepts no primary until it has stored the record or given up
-	AcceptDamage bool // a user accepts the replicas even if files are damaged or missing
+	AcceptDamage bool // a user accepts the copies even if files are damaged or missing
 }
 
-// Promote turns the replicas of a volume group into plain volumes for a failover to this node, and returns their snapshot time. It
-// saves their snapshots first. [Replicator.AbandonFailover] or the next update by a primary turns the volumes into replicas again. If
+// Promote turns the copies of a volume group into plain volumes for a failover to this node, and returns their snapshot time. It
+// saves their snapshots first. [Replicator.AbandonFailover] or the next update by a primary turns the volumes into copies again. If
 // Promote fails or the node crashes, SnapshotTime still returns the same time, and Promote can be called again, until a task has changed
 // the data.
 func (rep *Replicator) Promote(ctx context.Context, volumes []string) (time.Time, error) {
 	return rep.PromoteWith(ctx, volumes, PromoteOptions{Failover: true})
 }
 
-// PromoteWith turns this node's replicas into the live data of their volumes, and returns the time of the snapshot used.
-// Unlike [Replicator.Promote], it takes options for a planned move or for damaged replicas.
+// PromoteWith turns this node's copies into the live data of their volumes, and returns the time of the snapshot used.
+// Unlike [Replicator.Promote], it takes options for a planned move or for damaged copies.
 func (rep *Replicator) PromoteWith(ctx context.Context, volumes []string, opts PromoteOptions) (snapshotTime time.Time, err error) {
 	names := slices.Sorted(slices.Values(volumes))
 	_, unlock := rep.lockVolumes(ctx, names) // an old primary that reconnects has to wait
@@ -82,14 +82,14 @@ func (rep *Replicator) PromoteWith(ctx context.Context, volumes []string, opts P
 	return snapshotTime, rep.promoteOpened(ctx, group)
 }
 
-// promotion holds the replicas of a volume group while they are promoted.
+// promotion holds the copies of a volume group while they are promoted.
 type promotion struct {
 	volumes      []string
 	parents      []*paths.Parent   // one for each volume
 	stores       []*snapshot.Store // one for each volume
 	snapshotTime time.Time
 	options      PromoteOptions
-	damaged      bool // a replica has damaged or missing files
+	damaged      bool // a copy has damaged or missing files
 }
 
 func (p *promotion) close() {
@@ -99,7 +99,7 @@ func (p *promotion) close() {
 	}
 }
 
-// openForPromotion opens a volume whose replica is about to become its live data, and checks that the data directory can
+// openForPromotion opens a volume whose copy is about to become its live data, and checks that the data directory can
 // be replaced. Everything that it opens is added to group, and closed with it.
 func (rep *Replicator) openForPromotion(ctx context.Context, group *promotion, name string) error {
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, name)
@@ -132,7 +132,7 @@ func (rep *Replicator) openForPromotion(ctx context.Context, group *promotion, n
 	return nil
 }
 
-// promoteOpened installs the replicas of a group as the data of their volumes. The caller must hold the locks of the volumes.
+// promoteOpened installs the copies of a group as the data of their volumes. The caller must hold the locks of the volumes.
 func (rep *Replicator) promoteOpened(ctx context.Context, group *promotion) error {
 	rep.changing.RLock()
 	defer rep.changing.RUnlock()
@@ -156,10 +156,10 @@ func (rep *Replicator) promoteOpened(ctx context.Context, group *promotion) erro
 	return nil
 }
 
-// checkDamage fails if a replica of the group has damaged files. If the user accepts the damage, it marks the group
+// checkDamage fails if a copy of the group has damaged files. If the user accepts the damage, it marks the group
 // as damaged and publishes an event instead.
 func (rep *Replicator) checkDamage(ctx context.Context, group *promotion) error {
-	verify := !group.options.Planned // a planned move has just verified the replicas
+	verify := !group.options.Planned // a planned move has just verified the copies
 	damaged, err := rep.damagedFiles(ctx, group.volumes, verify)
 	if err != nil {
 		return err
@@ -179,52 +179,52 @@ func (rep *Replicator) checkDamage(ctx context.Context, group *promotion) error 
 	return nil
 }
 
-// recordPromotion saves when and for whom a replica is promoted.
+// recordPromotion saves when and for whom a copy is promoted.
 func (rep *Replicator) recordPromotion(name string, parent *paths.Parent, opts PromoteOptions) error {
-	replica, err := loadReplicaInfo(parent)
+	volumeCopy, err := loadCopyInfo(parent)
 	if err != nil {
 		return err
 	}
 
 	cluster := rep.volumeInfo(name)
-	if opts.Failover && replica.awaitsRecord(cluster, rep.now()) {
+	if opts.Failover && volumeCopy.awaitsRecord(cluster, rep.now()) {
 		return nil // the end of this failover must not revert what another node has asked for
 	}
 
-	state := replica.state
+	state := volumeCopy.state
 	state.TakenAt = rep.now()
 	state.FailoverBy = ""
 	if opts.Failover {
 		state.FailoverBy = cluster.Node
 	}
-	return parent.SaveMeta(paths.ReplicaStateFile, state)
+	return parent.SaveMeta(paths.CopyStateFile, state)
 }
 
-// Revive fills a volume in which the cluster expects live data, but which is still a replica. Its host may have been restored from an old
-// backup, or the record of a promotion may have arrived after that was reverted. Revive does nothing unless it finds the replica's files.
+// Revive fills a volume in which the cluster expects live data, but which is still a copy. Its host may have been restored from an old
+// backup, or the record of a promotion may have arrived after that was reverted. Revive does nothing unless it finds the copy's files.
 func (rep *Replicator) Revive(ctx context.Context, volume string, opts PromoteOptions) error {
-	var hasReplica, hasData bool
+	var hasCopy, hasData bool
 	_ = rep.withParent(ctx, volume, func(parent *paths.Parent) error { // the next use of the volume reports any error
 		rep.reverting.RLock()
 		defer rep.reverting.RUnlock()
 
 		hasData = !parent.IsEmpty(parent.Data)
 		awaitsInstall := !hasData && !parent.IsEmpty(detachedTree(parent))
-		hasReplica = hasCompleteReplica(parent) || awaitsInstall
+		hasCopy = hasCompleteCopy(parent) || awaitsInstall
 		return nil
 	})
-	if !hasReplica {
+	if !hasCopy {
 		return nil
 	}
 
 	if hasData {
-		// Keep the data. Set the replica aside, since no listing would show it here.
+		// Keep the data. Set the copy aside, since no listing would show it here.
 		_, unlock := rep.cfg.Locks.Acquire(ctx, volume)
 		defer unlock()
-		return rep.SetAsideReplica(ctx, volume)
+		return rep.SetAsideCopy(ctx, volume)
 	}
 
-	// Fill the empty volume from the replica. This data is old, so newer replicas will refuse to follow it.
+	// Fill the empty volume from the copy. This data is old, so newer copies will refuse to follow it.
 	if _, err := rep.PromoteWith(ctx, []string{volume}, opts); err != nil {
 		return fmt.Errorf("volume %s is empty, possibly because this node was restored to an earlier state, "+
 			"and the local copy cannot be used: %w", volume, err)
@@ -232,7 +232,7 @@ func (rep *Replicator) Revive(ctx context.Context, volume string, opts PromoteOp
 	return nil
 }
 
-// installTrees rebuilds an ordinary directory tree from each replica (stores[i]), and makes it the data directory of the
+// installTrees rebuilds an ordinary directory tree from each copy (stores[i]), and makes it the data directory of the
 // volume (parents[i]). It can be called again after an error.
 func installTrees(parents []*paths.Parent, stores []*snapshot.Store) error {
 	// Build all trees before the first one is installed.
@@ -266,7 +266,7 @@ func installTrees(parents []*paths.Parent, stores []*snapshot.Store) error {
 	return nil
 }
 
-// CheckPromotable returns an error if the replica of one of the volumes can be neither promoted nor updated.
+// CheckPromotable returns an error if the copy of one of the volumes can be neither promoted nor updated.
 // If several volumes have a problem, it returns the last one.
 func (rep *Replicator) CheckPromotable(ctx context.Context, volumes []string) error {
 	var lastErr error
@@ -278,7 +278,7 @@ func (rep *Replicator) CheckPromotable(ctx context.Context, volumes []string) er
 	return lastErr
 }
 
-// checkVolumePromotable fails if a failover could not put the replica in the volume's place. That is the case if the
+// checkVolumePromotable fails if a failover could not put the copy in the volume's place. That is the case if the
 // volume's directory is missing or already contains data.
 func (rep *Replicator) checkVolumePromotable(ctx context.Context, name string) error {
 	parent, err := rep.openParent(ctx, name)
@@ -290,13 +290,13 @@ func (rep *Replicator) checkVolumePromotable(ctx context.Context, name string) e
 	}
 	defer parent.Close()
 
-	if hasCompleteReplica(parent) && !parent.IsEmpty(parent.Data) {
-		return foreignDataError(errReplicaUnusable, parent)
+	if hasCompleteCopy(parent) && !parent.IsEmpty(parent.Data) {
+		return foreignDataError(errCopyUnusable, parent)
 	}
 	return nil
 }
 
-// Damaged lists the files in the replicas of the volumes that are missing, have the wrong size, or are known to differ from their
+// Damaged lists the files in the copies of the volumes that are missing, have the wrong size, or are known to differ from their
 // checksums. It does not verify the other files.
 func (rep *Replicator) Damaged(ctx context.Context, volumes []string) ([]string, error) {
 	const verify = false
@@ -312,16 +312,16 @@ const (
 
 var errLarge = errors.New("the copy is too large to be read now")
 
-// damagedFiles lists the files in the replicas that are known to be damaged.
-// If verify is set, it first reads small replicas to discover new damage.
+// damagedFiles lists the files in the copies that are known to be damaged.
+// If verify is set, it first reads small copies to discover new damage.
 func (rep *Replicator) damagedFiles(ctx context.Context, volumes []string, verify bool) ([]string, error) {
-	roots, err := rep.openReplicas(ctx, volumes)
+	roots, err := rep.openCopies(ctx, volumes)
 	if err != nil {
 		return nil, err
 	}
 	defer closeRoots(roots)
 
-	// Skip the replicas that have no files left, for example after a promotion.
+	// Skip the copies that have no files left, for example after a promotion.
 	withFiles := slices.DeleteFunc(slices.Clone(roots), snapshot.IsDetachedOrLost)
 
 	var damaged []string
@@ -340,8 +340,8 @@ func (rep *Replicator) damagedFiles(ctx context.Context, volumes []string, verif
 	return damaged, nil
 }
 
-// verifyIfSmall verifies a replica against its checksums, unless it is larger than maxPromotionBytes.
-// Any damage is recorded with the replica.
+// verifyIfSmall verifies a copy against its checksums, unless it is larger than maxPromotionBytes.
+// Any damage is recorded with the copy.
 func verifyIfSmall(ctx context.Context, root *os.Root) error {
 	abortIfLarge := func(_, totalSize int64) error {
 		if totalSize > maxPromotionBytes {
@@ -357,10 +357,10 @@ func verifyIfSmall(ctx context.Context, root *os.Root) error {
 	return err
 }
 
-// initPrimary writes the metadata of a volume whose replica has just become the live data. It saves the history of
+// initPrimary writes the metadata of a volume whose copy has just become the live data. It saves the history of
 // snapshots and moves and, after a failover, checksums of the files. It must run before any task writes to the volume.
 func (p *promotion) initPrimary(ctx context.Context, parent *paths.Parent) error {
-	state, err := loadReplicaState(parent)
+	state, err := loadCopyState(parent)
 	if err != nil {
 		return err
 	}
@@ -379,11 +379,11 @@ func (p *promotion) initPrimary(ctx context.Context, parent *paths.Parent) error
 	return errors.Join(err, removeErr)
 }
 
-// ancestryOf returns the history that a volume inherits when its replica becomes the live data. The timeline lists past
+// ancestryOf returns the history that a volume inherits when its copy becomes the live data. The timeline lists past
 // snapshots, and the lineage lists past moves between nodes.
-func (p *promotion) ancestryOf(state replicaState) (ancestry.Timeline, ancestry.Lineage) {
+func (p *promotion) ancestryOf(state copyState) (ancestry.Timeline, ancestry.Lineage) {
 	if p.damaged {
-		// Start a new timeline just after the snapshot, so that other replicas set their intact files aside.
+		// Start a new timeline just after the snapshot, so that other copies set their intact files aside.
 		var empty ancestry.Timeline
 		return empty.Resume(p.snapshotTime.Add(time.Millisecond)), nil
 	}
@@ -395,7 +395,7 @@ func (p *promotion) ancestryOf(state replicaState) (ancestry.Timeline, ancestry.
 	return timeline, state.Lineage
 }
 
-// savePromotionChecksums records which files a volume has right after a failover. Other replicas are later compared with
+// savePromotionChecksums records which files a volume has right after a failover. Other copies are later compared with
 // this list, so that files which tasks have changed since do not look lost. It reads at most maxPromotionFiles files and
 // maxPromotionBytes bytes.
 func savePromotionChecksums(ctx context.Context, volumeDir *paths.Parent) error {

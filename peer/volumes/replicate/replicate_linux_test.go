@@ -31,7 +31,7 @@ type node struct {
 	holding  bool         // containers are frozen now
 	tenure   atomic.Int64 // the tenure of the primary, as far as the node knows
 	ahead    atomic.Int64 // how far its clock is ahead, as a time.Duration
-	barred   atomic.Bool  // the node accepts no replicas
+	barred   atomic.Bool  // the node accepts no copies
 	original atomic.Bool  // its volumes are recorded as plain ones
 
 	mu     sync.Mutex // guards the fields below
@@ -115,7 +115,7 @@ func (n *node) read(t *testing.T, volume, name string) string {
 
 var volumes = []string{"db", "log"}
 
-// update updates the replicas on other nodes, and fails the test if one is not current afterwards.
+// update updates the copies on other nodes, and fails the test if one is not current afterwards.
 func (n *node) update(t *testing.T, to ...*node) replicate.UpdateResult {
 	t.Helper()
 	out, err := n.Update(t.Context(), updateFor(to...))
@@ -149,7 +149,7 @@ func (n *node) snapshotTime(t *testing.T) time.Time {
 	return at
 }
 
-// promote turns the replicas into plain volumes, and returns their snapshot time.
+// promote turns the copies into plain volumes, and returns their snapshot time.
 func (n *node) promote(t *testing.T) time.Time {
 	t.Helper()
 	at, err := n.Promote(t.Context(), volumes)
@@ -157,7 +157,7 @@ func (n *node) promote(t *testing.T) time.Time {
 	return at
 }
 
-// demote turns the volumes of a former primary into replicas.
+// demote turns the volumes of a former primary into copies.
 func (n *node) demote(t *testing.T, d replicate.Demotion) {
 	t.Helper()
 	d.Volumes = volumes
@@ -219,7 +219,7 @@ func TestCopies(t *testing.T) {
 	}
 }
 
-// Directories of one project lie side by side. Each has a replica and metadata files of its own.
+// Directories of one project lie side by side. Each has a copy and metadata files of its own.
 func TestNeighbours(t *testing.T) {
 	primary, b := newPair(t)
 	primary.Flat = true
@@ -268,7 +268,7 @@ func TestLater(t *testing.T) {
 	}
 }
 
-// A node that should no longer have a replica accepts no further delta, not even on an open connection.
+// A node that should no longer have a copy accepts no further delta, not even on an open connection.
 func TestOnlyWhoIsToHaveACopyTakesIt(t *testing.T) {
 	primary, b := newPair(t)
 	primary.write(t, "db", "a", "one")
@@ -290,7 +290,7 @@ func TestOnlyWhoIsToHaveACopyTakesIt(t *testing.T) {
 	}
 }
 
-// A primary has to know which nodes can never have a replica, so that it chooses others.
+// A primary has to know which nodes can never have a copy, so that it chooses others.
 func TestDataOfSomebodyElseStay(t *testing.T) {
 	primary, b := newPair(t)
 	b.make(t, "db")
@@ -301,7 +301,7 @@ func TestDataOfSomebodyElseStay(t *testing.T) {
 	}
 }
 
-// TestTooLate gives the paused round too little time. The replica stays as it was, and the next snapshot has all changes.
+// TestTooLate gives the paused round too little time. The copy stays as it was, and the next snapshot has all changes.
 func TestTooLate(t *testing.T) {
 	primary, b := newPair(t)
 	primary.write(t, "db", "rows", "1")
@@ -359,7 +359,7 @@ func TestClockSetBack(t *testing.T) {
 	}
 }
 
-// TestRestore restores earlier snapshots while the replica is being updated.
+// TestRestore restores earlier snapshots while the copy is being updated.
 func TestRestore(t *testing.T) {
 	primary, b := newPair(t)
 	var times []time.Time

@@ -16,8 +16,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Snapshots returns the times of the snapshots in this node's replica of a volume, the oldest first. It returns none if this node has no
-// complete replica.
+// Snapshots returns the times of the snapshots in this node's copy of a volume, the oldest first. It returns none if this node has no
+// complete copy.
 func (rep *Replicator) Snapshots(ctx context.Context, volume string) ([]time.Time, error) {
 	parent, err := rep.openParent(ctx, volume)
 	if errors.Is(err, runtime.ErrNoVolume) {
@@ -38,9 +38,9 @@ func (rep *Replicator) Snapshots(ctx context.Context, volume string) ([]time.Tim
 	return listSnapshots(parent)
 }
 
-// listSnapshots returns the snapshot times of the replica next to a volume, the oldest first.
+// listSnapshots returns the snapshot times of the copy next to a volume, the oldest first.
 func listSnapshots(parent *paths.Parent) ([]time.Time, error) {
-	root, err := parent.OpenRoot(parent.Sibling(replicaDir))
+	root, err := parent.OpenRoot(parent.Sibling(copyDir))
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ func (rep *Replicator) OnSameDisk(ctx context.Context, volume, as string) (api.V
 	return aside.OnSameDisk(files, as), err
 }
 
-// Restore fills the empty volume newVolume with a snapshot from this node's history of volume. The replica can be
+// Restore fills the empty volume newVolume with a snapshot from this node's history of volume. The copy can be
 // updated meanwhile. The caller must have created newVolume as [Replicator.OnSameDisk] defines it.
 func (rep *Replicator) Restore(ctx context.Context, volume, newVolume string, at time.Time) error {
 	sourceDir, err := rep.snapshotSource(ctx, volume, at)
@@ -64,7 +64,7 @@ func (rep *Replicator) Restore(ctx context.Context, volume, newVolume string, at
 	return rep.restoreFrom(ctx, sourceDir, newVolume, at)
 }
 
-// restoreFrom is like Restore, for the replica next to a data directory.
+// restoreFrom is like Restore, for the copy next to a data directory.
 func (rep *Replicator) restoreFrom(ctx context.Context, sourceDir, newVolume string, at time.Time) error {
 	ctx, unlock := rep.cfg.Locks.Acquire(ctx, newVolume)
 	defer unlock()
@@ -89,7 +89,7 @@ func (rep *Replicator) restoreFrom(ctx context.Context, sourceDir, newVolume str
 	if err != nil {
 		return err
 	}
-	cloneDir := target.Sibling(replicaDir)
+	cloneDir := target.Sibling(copyDir)
 	isEmpty := content == paths.Empty && target.IsEmpty(cloneDir)
 	if !isEmpty || len(targetFiles.Writers) > 0 {
 		return fmt.Errorf("volume %s already contains data or is in use", newVolume)
@@ -100,9 +100,9 @@ func (rep *Replicator) restoreFrom(ctx context.Context, sourceDir, newVolume str
 	return errors.Join(restoreErr, cleanupErr)
 }
 
-// restoreInto clones the source's replica, rolls the clone back to a snapshot, and installs it as the target's data.
+// restoreInto clones the source's copy, rolls the clone back to a snapshot, and installs it as the target's data.
 func restoreInto(ctx context.Context, target, source *paths.Parent, snapshotTime time.Time) error {
-	if err := cloneReplica(ctx, target, source); err != nil {
+	if err := cloneCopy(ctx, target, source); err != nil {
 		return err
 	}
 	clone, err := openStore(target, ctx.Err)
@@ -125,9 +125,9 @@ func restoreInto(ctx context.Context, target, source *paths.Parent, snapshotTime
 	return target.MarkForeign() // protects the restored files as a user's data
 }
 
-// cloneReplica replaces the replica directory of the target with a clone of the source's replica.
-func cloneReplica(ctx context.Context, target, source *paths.Parent) error {
-	dir := target.Sibling(replicaDir)
+// cloneCopy replaces the copy directory of the target with a clone of the source's copy.
+func cloneCopy(ctx context.Context, target, source *paths.Parent) error {
+	dir := target.Sibling(copyDir)
 	err := errors.Join(
 		erase.Tree(erase.Scratch, target.Root, dir),
 		target.Mkdir(dir, 0o700),
@@ -136,7 +136,7 @@ func cloneReplica(ctx context.Context, target, source *paths.Parent) error {
 		return err
 	}
 
-	sourcePath := filepath.Join(source.Name(), source.Sibling(replicaDir))
+	sourcePath := filepath.Join(source.Name(), source.Sibling(copyDir))
 	targetPath := filepath.Join(target.Name(), dir)
 	return paths.InCommonRoot(sourcePath, targetPath, func(root *os.Root, from, to string) error {
 		return snapshot.Clone(ctx, root, from, to)

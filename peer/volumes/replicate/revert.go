@@ -12,33 +12,33 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
 )
 
-// A replica is promoted on the disk before the cluster's table names its node as the primary. If that record never comes, this file turns
-// the volume back into the replica that it was. A promotion leaves the index and the earlier snapshots in place, and only moves the files.
+// A copy is promoted on the disk before the cluster's table names its node as the primary. If that record never comes, this file turns
+// the volume back into the copy that it was. A promotion leaves the index and the earlier snapshots in place, and only moves the files.
 
 // promotionGrace is how long a promotion that another node has asked for is not reverted. It covers the time until that node's record
 // arrives.
 const promotionGrace = 10 * time.Minute
 
-// awaitsRecord reports whether a record from another node may still make this node the primary of a promoted replica. After a failover
+// awaitsRecord reports whether a record from another node may still make this node the primary of a promoted copy. After a failover
 // of its own, a node writes that record itself.
-func (r replicaInfo) awaitsRecord(cluster VolumeInfo, now time.Time) bool {
+func (r copyInfo) awaitsRecord(cluster VolumeInfo, now time.Time) bool {
 	if !r.isPromotedButUnused(cluster.TasksLeftAt) || r.isFailoverOf(cluster.Node) {
 		return false
 	}
 	return now.Sub(r.state.TakenAt).Abs() < promotionGrace
 }
 
-// isPromotedInVain reports whether the replica was promoted, and no record is known or expected that lets tasks use it.
-func (r replicaInfo) isPromotedInVain(cluster VolumeInfo, now time.Time) bool {
+// isPromotedInVain reports whether the copy was promoted, and no record is known or expected that lets tasks use it.
+func (r copyInfo) isPromotedInVain(cluster VolumeInfo, now time.Time) bool {
 	return r.isPromotedButUnused(cluster.TasksLeftAt) && !cluster.IsOriginal && !r.awaitsRecord(cluster, now)
 }
 
-// isFailoverOf reports whether that node has promoted the replica in a failover of its own.
-func (r replicaInfo) isFailoverOf(node string) bool {
+// isFailoverOf reports whether that node has promoted the copy in a failover of its own.
+func (r copyInfo) isFailoverOf(node string) bool {
 	return r.status == consumed && r.state.FailoverBy != "" && r.state.FailoverBy == node
 }
 
-// AbandonFailover restores the replicas that this node has promoted in a failover which has ended without a record. It does nothing
+// AbandonFailover restores the copies that this node has promoted in a failover which has ended without a record. It does nothing
 // for the other volumes, and can be called again after an error.
 func (rep *Replicator) AbandonFailover(ctx context.Context, volumes []string) (err error) {
 	for _, name := range volumes {
@@ -50,10 +50,10 @@ func (rep *Replicator) AbandonFailover(ctx context.Context, volumes []string) (e
 }
 
 func (rep *Replicator) abandonFailoverOf(ctx context.Context, name string, parent *paths.Parent) error {
-	// Look before taking the lock, which would break off an update of the replica.
+	// Look before taking the lock, which would break off an update of the copy.
 	node := rep.volumeInfo(name).Node
-	replica, err := loadReplicaInfo(parent)
-	if err != nil || !replica.isFailoverOf(node) {
+	volumeCopy, err := loadCopyInfo(parent)
+	if err != nil || !volumeCopy.isFailoverOf(node) {
 		return err
 	}
 
@@ -62,11 +62,11 @@ func (rep *Replicator) abandonFailoverOf(ctx context.Context, name string, paren
 	return rep.revertPromotion(ctx, name, parent)
 }
 
-// revertPromotion turns a promoted volume back into its replica. It does nothing if the volume may be in use, may yet become the primary,
+// revertPromotion turns a promoted volume back into its copy. It does nothing if the volume may be in use, may yet become the primary,
 // or has changed since. The caller must hold the lock of the volume.
 func (rep *Replicator) revertPromotion(ctx context.Context, name string, parent *paths.Parent) error {
-	replica, err := loadReplicaInfo(parent)
-	if err != nil || replica.status != consumed {
+	volumeCopy, err := loadCopyInfo(parent)
+	if err != nil || volumeCopy.status != consumed {
 		return err
 	}
 
@@ -81,7 +81,7 @@ func (rep *Replicator) revertPromotion(ctx context.Context, name string, parent 
 	// If the record arrives after this look at the table, Revive waits for the lock and fills the volume again.
 	rep.reverting.Lock()
 	defer rep.reverting.Unlock()
-	if !replica.isPromotedInVain(rep.volumeInfo(name), rep.now()) {
+	if !volumeCopy.isPromotedInVain(rep.volumeInfo(name), rep.now()) {
 		return nil
 	}
 
@@ -106,10 +106,10 @@ func (rep *Replicator) revertPromotion(ctx context.Context, name string, parent 
 
 // detachedTree returns the path, within a volume's parent, of the plain tree that a promotion installs.
 func detachedTree(parent *paths.Parent) string {
-	return path.Join(parent.Sibling(replicaDir), snapshot.DetachedTree)
+	return path.Join(parent.Sibling(copyDir), snapshot.DetachedTree)
 }
 
-// unchangedTree returns the directory to which a promotion has moved the files of a replica, or "" if they are no longer its snapshot.
+// unchangedTree returns the directory to which a promotion has moved the files of a copy, or "" if they are no longer its snapshot.
 func unchangedTree(parent *paths.Parent, store *snapshot.Store) (string, error) {
 	content, err := parent.Content()
 	if err != nil || content == paths.Foreign || !store.Detached() {
@@ -136,7 +136,7 @@ func unchangedTree(parent *paths.Parent, store *snapshot.Store) (string, error) 
 	return tree, nil
 }
 
-// uninstallTree empties a promoted volume, and gives its files back to the replica. A crash leaves them where an interrupted promotion
+// uninstallTree empties a promoted volume, and gives its files back to the copy. A crash leaves them where an interrupted promotion
 // can leave them too, so the work can go on in either direction.
 func uninstallTree(parent *paths.Parent, store *snapshot.Store, tree string) error {
 	if tree == parent.Data {

@@ -52,11 +52,11 @@ func (n *node) inParent(t *testing.T, volume string, do func(*paths.Parent) erro
 	testkit.Must(t, do(parent))
 }
 
-// uninstall moves the promoted files of db back into the replica's directory, where a crash in either direction can leave them.
+// uninstall moves the promoted files of db back into the copy's directory, where a crash in either direction can leave them.
 func (n *node) uninstall(t *testing.T) {
 	t.Helper()
 	n.inParent(t, "db", func(p *paths.Parent) error {
-		return p.Swap(p, filepath.Join(p.Sibling(paths.ReplicaDir), snapshot.DetachedTree))
+		return p.Swap(p, filepath.Join(p.Sibling(paths.CopyDir), snapshot.DetachedTree))
 	})
 }
 
@@ -102,7 +102,7 @@ func TestAbandonedFailoverLeavesCopyAsItWas(t *testing.T) {
 			b.promote(t)
 			b.uninstall(t)
 			b.inParent(t, "db", func(p *paths.Parent) error {
-				dir := filepath.Join(p.Name(), p.Sibling(paths.ReplicaDir))
+				dir := filepath.Join(p.Name(), p.Sibling(paths.CopyDir))
 				testkit.Must(t, os.Mkdir(filepath.Join(dir, "files"), 0o700))
 				return os.Link(filepath.Join(dir, snapshot.DetachedTree, "rows"), filepath.Join(dir, "files", "1"))
 			})

@@ -18,9 +18,9 @@ const (
 	writersStopped = true
 )
 
-// awaitReplicas waits for the nodes that the next snapshot should reach: for the first one, and for each other one during its joinTime.
-func (g *volumeGroup) awaitReplicas(ctx context.Context, progress func(string)) {
-	g.awaitFirstReplica(ctx, progress)
+// awaitCopies waits for the nodes that the next snapshot should reach: for the first one, and for each other one during its joinTime.
+func (g *volumeGroup) awaitCopies(ctx context.Context, progress func(string)) {
+	g.awaitFirstCopy(ctx, progress)
 	for _, r := range g.remotes {
 		select {
 		case <-r.caughtUp:
@@ -40,10 +40,10 @@ func (g *volumeGroup) needsRepeat() bool {
 	return len(g.inSync()) == 0
 }
 
-// awaitFirstReplica waits until one node has finished its initial sync, and then gives the others a grace period. It
-// returns at once if a replica is already up to date. The optional progress callback is called twice a second.
-func (g *volumeGroup) awaitFirstReplica(ctx context.Context, progress func(string)) {
-	if g.sources != nil { // shared sources exist once a replica is in sync
+// awaitFirstCopy waits until one node has finished its initial sync, and then gives the others a grace period. It
+// returns at once if a copy is already up to date. The optional progress callback is called twice a second.
+func (g *volumeGroup) awaitFirstCopy(ctx context.Context, progress func(string)) {
+	if g.sources != nil { // shared sources exist once a copy is in sync
 		return
 	}
 
@@ -101,13 +101,13 @@ func (g *volumeGroup) inSync() []*remote {
 
 // updateWithRetry runs an update. If connections turn out to be broken, it reconnects and repeats the update once.
 func (g *volumeGroup) updateWithRetry(ctx context.Context, request Update) (time.Time, time.Duration, error) {
-	g.awaitReplicas(ctx, request.Progress)
+	g.awaitCopies(ctx, request.Progress)
 	snapshotTime, pause, err := g.update(ctx, request)
 
 	// Only an update finds out that a stream has ended, for example after a reload of the other agent.
 	reconnected := g.reconnect(request)
 	if reconnected {
-		g.awaitReplicas(ctx, request.Progress)
+		g.awaitCopies(ctx, request.Progress)
 		if g.needsRepeat() {
 			return g.update(ctx, request)
 		}

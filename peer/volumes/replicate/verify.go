@@ -11,12 +11,12 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
 )
 
-// Verify checks this node's replica of a volume against its checksums, and returns the damaged paths ("." for the
-// index). The damage is recorded, so that the next updates repair it. The replica can be updated meanwhile.
+// Verify checks this node's copy of a volume against its checksums, and returns the damaged paths ("." for the
+// index). The damage is recorded, so that the next updates repair it. The copy can be updated meanwhile.
 //
-// Verify stops if progress returns an error. It fails with ErrNoReplica unless the replica is complete.
+// Verify stops if progress returns an error. It fails with ErrNoCopy unless the copy is complete.
 func (rep *Replicator) Verify(ctx context.Context, volume string, progress func(read, size int64) error) (damaged []string, err error) {
-	root, err := rep.openReplica(ctx, volume)
+	root, err := rep.openCopy(ctx, volume)
 	if err != nil {
 		return nil, err
 	}
@@ -25,7 +25,7 @@ func (rep *Replicator) Verify(ctx context.Context, volume string, progress func(
 	damagedRecordsBefore := countDamagedRecords(root)
 	damaged, err = snapshot.Verify(ctx, root, progress)
 	if errors.Is(err, snapshot.ErrIncomplete) {
-		return nil, ErrNoReplica
+		return nil, ErrNoCopy
 	}
 	if errors.Is(err, snapshot.ErrDamaged) {
 		// A damaged index is a result of the verification, not a failure.
@@ -44,9 +44,9 @@ func (rep *Replicator) Verify(ctx context.Context, volume string, progress func(
 	return damaged, err
 }
 
-// LostHistory returns a sentence for users if Verify has found damage in the older snapshots of a volume's replica, and otherwise "".
+// LostHistory returns a sentence for users if Verify has found damage in the older snapshots of a volume's copy, and otherwise "".
 func (rep *Replicator) LostHistory(ctx context.Context, volume string) string {
-	root, err := rep.openReplica(ctx, volume)
+	root, err := rep.openCopy(ctx, volume)
 	if err != nil {
 		return ""
 	}
@@ -67,9 +67,9 @@ func historyDamaged(volume string) string {
 		"orch volume history %s", volume)
 }
 
-// Verified returns when Verify last read the replica of a volume to its end, or the zero time.
+// Verified returns when Verify last read the copy of a volume to its end, or the zero time.
 func (rep *Replicator) Verified(ctx context.Context, volume string) (time.Time, error) {
-	root, err := rep.openReplica(ctx, volume)
+	root, err := rep.openCopy(ctx, volume)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -77,9 +77,9 @@ func (rep *Replicator) Verified(ctx context.Context, volume string) (time.Time, 
 	return snapshot.LastVerified(root), nil
 }
 
-// Check returns an error unless the replica of a volume is complete and all its known damage is repaired. It is much cheaper than Verify.
+// Check returns an error unless the copy of a volume is complete and all its known damage is repaired. It is much cheaper than Verify.
 func (rep *Replicator) Check(ctx context.Context, volume string) error {
-	root, err := rep.openReplica(ctx, volume)
+	root, err := rep.openCopy(ctx, volume)
 	if err != nil {
 		return err
 	}
@@ -98,16 +98,16 @@ func (rep *Replicator) Check(ctx context.Context, volume string) error {
 		return err
 	}
 	if snapshotTime.IsZero() {
-		return ErrNoReplica
+		return ErrNoCopy
 	}
 	return nil
 }
 
-// openReplica opens the replica directory of a volume, or fails with ErrNoReplica. The caller must close it.
-func (rep *Replicator) openReplica(ctx context.Context, volume string) (*os.Root, error) {
-	root, err := rep.replicaRoot(ctx, volume)
+// openCopy opens the copy directory of a volume, or fails with ErrNoCopy. The caller must close it.
+func (rep *Replicator) openCopy(ctx context.Context, volume string) (*os.Root, error) {
+	root, err := rep.copyRoot(ctx, volume)
 	if root == nil && err == nil {
-		err = ErrNoReplica
+		err = ErrNoCopy
 	}
 	return root, err
 }

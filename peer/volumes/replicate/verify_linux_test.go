@@ -37,8 +37,8 @@ func TestVerifiedCopyIsRepaired(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			primary, b := newPair(t)
-			if _, err := b.Verify(t.Context(), "db", nil); !errors.Is(err, replicate.ErrNoReplica) {
-				t.Errorf("without a copy: got %v, want %v", err, replicate.ErrNoReplica)
+			if _, err := b.Verify(t.Context(), "db", nil); !errors.Is(err, replicate.ErrNoCopy) {
+				t.Errorf("without a copy: got %v, want %v", err, replicate.ErrNoCopy)
 			}
 			primary.write(t, "db", "rows", strings.Repeat("x", size))
 			primary.settle(t, b)

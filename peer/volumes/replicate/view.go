@@ -16,14 +16,14 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// viewsDir is the directory with all views of replicas. It lies next to runtime.EngineVolume, which every engine has, so that a view can
-// outlive its replica.
+// viewsDir is the directory with all views of copies. It lies next to runtime.EngineVolume, which every engine has, so that a view can
+// outlive its copy.
 const viewsDir = "orch-views"
 
-// ErrNoReplica says that this node has no complete replica of a volume.
-var ErrNoReplica = errors.New("this node has no complete copy")
+// ErrNoCopy says that this node has no complete copy of a volume.
+var ErrNoCopy = errors.New("this node has no complete copy")
 
-// View creates read-only trees of this node's replicas for tasks to mount, and returns their directories by volume.
+// View creates read-only trees of this node's copies for tasks to mount, and returns their directories by volume.
 // The trees are all taken at the same instant, and must not be written to. They last until DropViews removes them, or
 // View is called again with the same name.
 func (rep *Replicator) View(ctx context.Context, name string, volumes []string) (dirs map[string]string, err error) {
@@ -55,16 +55,16 @@ func removeView(parent *paths.Parent, name string) error {
 	return erase.Tree(erase.Scratch, parent.Root, path.Join(viewsDir, name))
 }
 
-// createView creates a read-only snapshot of a volume's replica for a task to mount, in the new directory dir below
+// createView creates a read-only snapshot of a volume's copy for a task to mount, in the new directory dir below
 // parent.
 func (rep *Replicator) createView(ctx context.Context, volume string, parent *paths.Parent, dir string) error {
-	replica, err := rep.openReplica(ctx, volume)
+	volumeCopy, err := rep.openCopy(ctx, volume)
 	if err != nil {
 		return err
 	}
-	store, err := snapshot.Open(replica, ctx.Err)
+	store, err := snapshot.Open(volumeCopy, ctx.Err)
 	if err != nil {
-		return errors.Join(err, replica.Close())
+		return errors.Join(err, volumeCopy.Close())
 	}
 	defer store.Close()
 
@@ -79,7 +79,7 @@ func (rep *Replicator) createView(ctx context.Context, volume string, parent *pa
 
 	err = store.View(target)
 	if errors.Is(err, snapshot.ErrIncomplete) {
-		return ErrNoReplica
+		return ErrNoCopy
 	}
 	if errors.Is(err, syscall.EXDEV) {
 		return errors.New("tasks cannot read the copy: the volume is backed by a directory on a different disk from Docker's volumes")

@@ -21,7 +21,7 @@ func readViews(t *testing.T, views map[string]string) string {
 func TestView(t *testing.T) {
 	primary, b := newPair(t)
 	b.make(t, runtime.EngineVolume)
-	if _, err := b.View(t.Context(), "early", volumes); !errors.Is(err, replicate.ErrNoReplica) {
+	if _, err := b.View(t.Context(), "early", volumes); !errors.Is(err, replicate.ErrNoCopy) {
 		t.Errorf("a view without a copy: %v", err)
 	}
 	if some, err := b.DropViews(t.Context(), func(string, time.Time) bool { return true }); some || err != nil {

@@ -1,8 +1,8 @@
-// Package scrub verifies the replicas on a node against their checksums, and has damaged blocks fetched again: on request, and slowly in
+// Package scrub verifies the copies on a node against their checksums, and has damaged blocks fetched again: on request, and slowly in
 // the background once a week.
 //
-// A node cannot repair a replica by itself. It records the damage with the replica, and the volume's primary resends the blocks with its
-// next updates. This package asks the primary for those updates at once, and verifies the replica again afterwards.
+// A node cannot repair a copy by itself. It records the damage with the copy, and the volume's primary resends the blocks with its
+// next updates. This package asks the primary for those updates at once, and verifies the copy again afterwards.
 package scrub
 
 import (
@@ -30,27 +30,27 @@ const (
 
 // Config configures a Scrubber. All fields are required.
 type Config struct {
-	// Volumes lists the volumes of which this node has replicas.
+	// Volumes lists the volumes of which this node has copies.
 	Volumes func() []string
-	// Verify reads a replica, records which files differ from their checksums, and returns their paths. It calls progress with the bytes
+	// Verify reads a copy, records which files differ from their checksums, and returns their paths. It calls progress with the bytes
 	// read so far and the total, and stops if that returns an error.
 	Verify func(ctx context.Context, volume string, progress func(read, size int64) error) (damaged []string, err error)
-	// LastVerified returns when Verify last read a replica to its end, or the zero time.
+	// LastVerified returns when Verify last read a copy to its end, or the zero time.
 	LastVerified func(ctx context.Context, volume string) (time.Time, error)
-	// Check returns an error as long as a replica has recorded damage that is not repaired. It must be cheap.
+	// Check returns an error as long as a copy has recorded damage that is not repaired. It must be cheap.
 	Check func(ctx context.Context, volume string) error
-	// Update asks the primary of a volume to update its replicas now, and does not wait for the update.
+	// Update asks the primary of a volume to update its copies now, and does not wait for the update.
 	Update func(ctx context.Context, volume string) (PrimaryStatus, error)
 	Log    logrus.FieldLogger
 }
 
-// PrimaryStatus is what the primary of a volume reports about the replica on this node.
+// PrimaryStatus is what the primary of a volume reports about the copy on this node.
 type PrimaryStatus struct {
 	Busy  bool   // an update is in progress
-	Fault string // why the last update has not made the replica current, or its progress; "" if it has
+	Fault string // why the last update has not made the copy current, or its progress; "" if it has
 }
 
-// A Scrubber verifies the replicas of one node. It is safe for concurrent use.
+// A Scrubber verifies the copies of one node. It is safe for concurrent use.
 type Scrubber struct {
 	cfg Config
 
@@ -58,7 +58,7 @@ type Scrubber struct {
 	running map[string]*run // the verifications in progress, by volume
 }
 
-// A run is a verification of one replica that is in progress.
+// A run is a verification of one copy that is in progress.
 type run struct {
 	preempt context.CancelFunc // cancels a background run; nil for a run that a user has asked for
 	done    chan struct{}
@@ -67,8 +67,8 @@ type run struct {
 // New returns a Scrubber that does nothing by itself until Run is called.
 func New(cfg Config) *Scrubber { return &Scrubber{cfg: cfg, running: map[string]*run{}} }
 
-// Verify reads the replica of a volume at full speed, and returns what it has found. With repair, it also has damaged
-// blocks fetched again, and waits for that. The error says why the replica could not be verified.
+// Verify reads the copy of a volume at full speed, and returns what it has found. With repair, it also has damaged
+// blocks fetched again, and waits for that. The error says why the copy could not be verified.
 //
 // Verify calls onProgress several times a second, and stops if that fails. The reports do not name the node.
 func (s *Scrubber) Verify(
@@ -114,7 +114,7 @@ func (s *Scrubber) runRequested(ctx context.Context, volume string, progress *re
 	return s.verify(ctx, progress, verifyOptions{repair: repair, newPace: atFullSpeed})
 }
 
-// begin waits until no other verification of the volume's replica is running, and registers a new one. A background run
+// begin waits until no other verification of the volume's copy is running, and registers a new one. A background run
 // passes its cancel function as preempt, and other runs pass nil. The caller must call end.
 func (s *Scrubber) begin(ctx context.Context, volume string, preempt context.CancelFunc) (end func(), err error) {
 	own := &run{preempt: preempt, done: make(chan struct{})}
@@ -195,14 +195,14 @@ func atFullSpeed(ctx context.Context) pace { return func(int64, int64) error { r
 // verifyOptions configures one verification.
 type verifyOptions struct {
 	repair  bool                       // have damaged blocks fetched again
-	newPace func(context.Context) pace // returns the pace of one pass over the replica
+	newPace func(context.Context) pace // returns the pace of one pass over the copy
 }
 
-// verify checks a replica against its checksums, and repairs it if opts.repair is set. progress names the volume, and
+// verify checks a copy against its checksums, and repairs it if opts.repair is set. progress names the volume, and
 // receives the outcome unless verify returns an error.
 func (s *Scrubber) verify(ctx context.Context, progress *report, opts verifyOptions) error {
 	volume := progress.get().Volume
-	damaged, err := s.readReplica(ctx, volume, progress, opts.newPace(ctx))
+	damaged, err := s.readCopy(ctx, volume, progress, opts.newPace(ctx))
 	if err != nil {
 		return err
 	}
@@ -225,7 +225,7 @@ func (s *Scrubber) verify(ctx context.Context, progress *report, opts verifyOpti
 		return nil
 	}
 
-	stillDamaged, err := s.readReplica(ctx, volume, progress, opts.newPace(ctx))
+	stillDamaged, err := s.readCopy(ctx, volume, progress, opts.newPace(ctx))
 	if err != nil {
 		return err
 	}
@@ -238,8 +238,8 @@ func (s *Scrubber) verify(ctx context.Context, progress *report, opts verifyOpti
 	return nil
 }
 
-// readReplica makes one pass over the replica of a volume, and returns the paths of its damaged files.
-func (s *Scrubber) readReplica(ctx context.Context, volume string, progress *report, throttle pace) ([]string, error) {
+// readCopy makes one pass over the copy of a volume, and returns the paths of its damaged files.
+func (s *Scrubber) readCopy(ctx context.Context, volume string, progress *report, throttle pace) ([]string, error) {
 	return s.cfg.Verify(ctx, volume, func(read, size int64) error {
 		progress.change(func(v *api.Verification) {
 			v.State = api.CopyReading
@@ -250,7 +250,7 @@ func (s *Scrubber) readReplica(ctx context.Context, volume string, progress *rep
 	})
 }
 
-// repair asks the volume's primary for updates until the replica has no recorded damage left. That takes more than one update: the first
+// repair asks the volume's primary for updates until the copy has no recorded damage left. That takes more than one update: the first
 // only tells the primary of the damage.
 func (s *Scrubber) repair(ctx context.Context, volume string) error {
 	var lastFault string

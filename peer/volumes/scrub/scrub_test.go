@@ -22,15 +22,15 @@ const (
 	week = 7 * day
 )
 
-// A disk is a fake node with replicas, which reads a tenth of one in a second.
+// A disk is a fake node with copies, which reads a tenth of one in a second.
 type disk struct {
-	mu       sync.Mutex
-	replicas map[string]*replica
-	reading  int // how many replicas are being read now
-	most     int // the most that were read at once
+	mu      sync.Mutex
+	copies  map[string]*volumeCopy
+	reading int // how many copies are being read now
+	most    int // the most that were read at once
 }
 
-type replica struct {
+type volumeCopy struct {
 	size     int64
 	damaged  []string
 	failing  bool  // a repair does not last
@@ -47,16 +47,18 @@ func healthyPrimary(asked int) (bool, scrub.PrimaryStatus, error) {
 	return asked >= 2, scrub.PrimaryStatus{}, nil
 }
 
-func (d *disk) with(volume string, do func(*replica)) {
+func (d *disk) with(volume string, do func(*volumeCopy)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	do(d.replicas[volume])
+	do(d.copies[volume])
 }
 
 func (d *disk) verify(_ context.Context, volume string, progress func(read, size int64) error) (damaged []string, err error) {
 	began, size := time.Now(), int64(0)
-	d.with(volume, func(c *replica) { size, err, d.reading, d.most = c.size, c.err, d.reading+1, max(d.most, d.reading+1) })
-	defer d.with(volume, func(*replica) { d.reading-- })
+	d.with(volume, func(c *volumeCopy) {
+		size, err, d.reading, d.most = c.size, c.err, d.reading+1, max(d.most, d.reading+1)
+	})
+	defer d.with(volume, func(*volumeCopy) { d.reading-- })
 	for i := int64(1); i <= 10 && err == nil; i++ {
 		time.Sleep(time.Second)
 		err = progress(size*i/10, size)
@@ -64,7 +66,7 @@ func (d *disk) verify(_ context.Context, volume string, progress func(read, size
 	if err != nil {
 		return nil, err
 	}
-	d.with(volume, func(c *replica) {
+	d.with(volume, func(c *volumeCopy) {
 		damaged, c.noted, c.verified, c.reads = c.damaged, len(c.damaged) > 0, time.Now(), append(c.reads, time.Since(began))
 	})
 	return damaged, nil
@@ -72,14 +74,14 @@ func (d *disk) verify(_ context.Context, volume string, progress func(read, size
 
 func (d *disk) scrubber() *scrub.Scrubber {
 	return scrub.New(scrub.Config{
-		Volumes: func() []string { return slices.Sorted(maps.Keys(d.replicas)) },
+		Volumes: func() []string { return slices.Sorted(maps.Keys(d.copies)) },
 		Verify:  d.verify,
 		LastVerified: func(_ context.Context, volume string) (at time.Time, _ error) {
-			d.with(volume, func(c *replica) { at = c.verified })
+			d.with(volume, func(c *volumeCopy) { at = c.verified })
 			return at, nil
 		},
 		Check: func(_ context.Context, volume string) (err error) {
-			d.with(volume, func(c *replica) {
+			d.with(volume, func(c *volumeCopy) {
 				if c.noted {
 					err = errors.New("it is damaged")
 				}
@@ -87,7 +89,7 @@ func (d *disk) scrubber() *scrub.Scrubber {
 			return err
 		},
 		Update: func(_ context.Context, volume string) (says scrub.PrimaryStatus, err error) {
-			d.with(volume, func(c *replica) {
+			d.with(volume, func(c *volumeCopy) {
 				c.asked++
 				var repaired bool
 				repaired, says, err = c.primary(c.asked)
@@ -125,28 +127,28 @@ func TestVerify(t *testing.T) {
 		return asked > 1000, scrub.PrimaryStatus{Busy: true}, nil
 	}
 	for name, tt := range map[string]struct {
-		replica replica
-		repair  bool
-		want    api.VerificationState
-		reason  string
+		volumeCopy volumeCopy
+		repair     bool
+		want       api.VerificationState
+		reason     string
 	}{
-		"intact":                {replica{}, true, api.CopyIntact, ""},
-		"damaged":               {replica{damaged: rows, primary: healthyPrimary}, true, api.CopyRepaired, ""},
-		"for a home that moves": {replica{damaged: rows}, false, api.CopyDamaged, ""},
-		"unreadable":            {replica{err: errors.New("input/output error")}, true, api.CopyUnverified, "input/output error"},
+		"intact":                {volumeCopy{}, true, api.CopyIntact, ""},
+		"damaged":               {volumeCopy{damaged: rows, primary: healthyPrimary}, true, api.CopyRepaired, ""},
+		"for a home that moves": {volumeCopy{damaged: rows}, false, api.CopyDamaged, ""},
+		"unreadable":            {volumeCopy{err: errors.New("input/output error")}, true, api.CopyUnverified, "input/output error"},
 		"on a disk that fails": {
-			replica{damaged: rows, failing: true, primary: healthyPrimary}, true, api.CopyDamaged,
+			volumeCopy{damaged: rows, failing: true, primary: healthyPrimary}, true, api.CopyDamaged,
 			`"rows" is still damaged after the repair`,
 		},
-		"whose home is away":     {replica{damaged: rows, primary: away}, true, api.CopyDamaged, "n1 is away"},
-		"whose home cannot send": {replica{damaged: rows, primary: full}, true, api.CopyDamaged, "no room"},
-		"whose home takes hours": {replica{damaged: rows, primary: slow}, true, api.CopyRepaired, ""},
+		"whose home is away":     {volumeCopy{damaged: rows, primary: away}, true, api.CopyDamaged, "n1 is away"},
+		"whose home cannot send": {volumeCopy{damaged: rows, primary: full}, true, api.CopyDamaged, "no room"},
+		"whose home takes hours": {volumeCopy{damaged: rows, primary: slow}, true, api.CopyRepaired, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, last := tt.replica, time.Now()
+				c, last := tt.volumeCopy, time.Now()
 				c.size = 1000
-				d := &disk{replicas: map[string]*replica{"db": &c}}
+				d := &disk{copies: map[string]*volumeCopy{"db": &c}}
 				got, err := d.scrubber().Verify(t.Context(), "db", tt.repair, func(v api.Verification) error {
 					if v.State.Final() || time.Since(last) > time.Second {
 						t.Errorf("got %+v after %s, want a report that is not final each second", v, time.Since(last))
@@ -155,7 +157,7 @@ func TestVerify(t *testing.T) {
 					return nil
 				})
 				if got.State != tt.want || !strings.Contains(got.Reason, tt.reason) ||
-					!slices.Equal(got.Files, tt.replica.damaged) || !errors.Is(err, tt.replica.err) {
+					!slices.Equal(got.Files, tt.volumeCopy.damaged) || !errors.Is(err, tt.volumeCopy.err) {
 					t.Errorf("got %+v, %v, want %s with %q", got, err, tt.want, tt.reason)
 				}
 			})
@@ -165,7 +167,7 @@ func TestVerify(t *testing.T) {
 
 func TestVerifyNamesSomeOfManyFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &disk{replicas: map[string]*replica{"db": {damaged: make([]string, 5000)}}}
+		d := &disk{copies: map[string]*volumeCopy{"db": {damaged: make([]string, 5000)}}}
 		if got, _ := d.scrubber().Verify(t.Context(), "db", false, ignore); got.Damaged != 5000 || len(got.Files) != 100 {
 			t.Errorf("got %d damaged files and %d names, want 5000 and 100", got.Damaged, len(got.Files))
 		}
@@ -174,9 +176,9 @@ func TestVerifyNamesSomeOfManyFiles(t *testing.T) {
 
 func TestVerifyStopsIfNobodyListens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &disk{replicas: map[string]*replica{"db": {}}}
+		d := &disk{copies: map[string]*volumeCopy{"db": {}}}
 		got, _ := d.scrubber().Verify(t.Context(), "db", true, func(api.Verification) error { return errors.New("gone") })
-		if got.State != api.CopyUnverified || len(d.replicas["db"].reads) > 0 {
+		if got.State != api.CopyUnverified || len(d.copies["db"].reads) > 0 {
 			t.Errorf("got %+v, want the copy not to be read to its end", got)
 		}
 	})
@@ -185,7 +187,7 @@ func TestVerifyStopsIfNobodyListens(t *testing.T) {
 // A user does not wait for hours because the slow weekly run is in progress, and two users do not cancel each other's runs.
 func TestVerifyGoesBeforeTheBackground(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &disk{replicas: map[string]*replica{"db": {size: 1 << 40}}}
+		d := &disk{copies: map[string]*volumeCopy{"db": {size: 1 << 40}}}
 		s := d.scrubber()
 		go s.Run(t.Context())
 		time.Sleep(time.Hour)
@@ -209,7 +211,7 @@ func TestWeekly(t *testing.T) {
 	for name, uptime := range map[string]time.Duration{"on a machine that runs": 20 * day, "on one that restarts twice a day": day / 2} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d := &disk{replicas: map[string]*replica{
+				d := &disk{copies: map[string]*volumeCopy{
 					"broken": {err: errors.New("input/output error")},
 					"large":  {size: 4 << 40},
 					"rotten": {size: 80 << 20, damaged: []string{"rows"}, primary: healthyPrimary},
@@ -222,14 +224,14 @@ func TestWeekly(t *testing.T) {
 					"large": "[6h0m10s 6h0m10s 6h0m10s]", "rotten": "[20s 20s 20s 20s]", "small": "[1m50s 1m50s 1m50s]",
 				} {
 					var got []time.Duration
-					for _, took := range d.replicas[volume].reads {
+					for _, took := range d.copies[volume].reads {
 						got = append(got, took.Round(time.Second))
 					}
 					if fmt.Sprint(got) != want {
 						t.Errorf("%s was read in %v, want %s", volume, got, want)
 					}
 				}
-				if left := d.replicas["rotten"].damaged; len(left) > 0 || d.most != 1 {
+				if left := d.copies["rotten"].damaged; len(left) > 0 || d.most != 1 {
 					t.Errorf("got the damage %q and %d readers at once, want none and 1", left, d.most)
 				}
 			})

@@ -11,8 +11,8 @@ import (
 const (
 	period        = 7 * 24 * time.Hour
 	firstCheck    = 10 * time.Minute // the delay after the start: a machine that has just booted is busy
-	checkInterval = time.Hour        // how often Run checks which replicas are due
-	errorDelay    = 6 * time.Hour    // the delay before retrying a replica that could not be read
+	checkInterval = time.Hour        // how often Run checks which copies are due
+	errorDelay    = 6 * time.Hour    // the delay before retrying a copy that could not be read
 
 	// A background run reads slowRate bytes a second, or more if it would otherwise take longer than maxDuration. A run starts over after
 	// a restart, so it has to fit into the working day of a machine that is switched off at night.
@@ -20,7 +20,7 @@ const (
 	maxDuration = 6 * time.Hour
 )
 
-// Run verifies and repairs each replica once a week, slowly and one at a time, until ctx ends.
+// Run verifies and repairs each copy once a week, slowly and one at a time, until ctx ends.
 func (s *Scrubber) Run(ctx context.Context) {
 	schedules := map[string]*schedule{}
 	pause := firstCheck
@@ -30,7 +30,7 @@ func (s *Scrubber) Run(ctx context.Context) {
 	}
 }
 
-// runAllDue verifies the replicas that are due. It takes the schedules of the previous round, and returns those of the
+// runAllDue verifies the copies that are due. It takes the schedules of the previous round, and returns those of the
 // volumes that exist now.
 func (s *Scrubber) runAllDue(ctx context.Context, previous map[string]*schedule) map[string]*schedule {
 	schedules := map[string]*schedule{}
@@ -45,14 +45,14 @@ func (s *Scrubber) runAllDue(ctx context.Context, previous map[string]*schedule)
 	return schedules
 }
 
-// A schedule decides when one replica is due for verification. observedAt and notBefore use the monotonic clock, which cannot be set.
+// A schedule decides when one copy is due for verification. observedAt and notBefore use the monotonic clock, which cannot be set.
 type schedule struct {
-	verified   time.Time // the time of the last verification, as stored with the replica
+	verified   time.Time // the time of the last verification, as stored with the copy
 	observedAt time.Time // when this process first saw that value of verified
-	notBefore  time.Time // the replica is not due before this time, whatever verified says
+	notBefore  time.Time // the copy is not due before this time, whatever verified says
 }
 
-// isDue reports whether a replica has to be verified now, given the stored time of its last verification.
+// isDue reports whether a copy has to be verified now, given the stored time of its last verification.
 func (s *schedule) isDue(verified, now time.Time) bool {
 	// Remember when this process first saw the stored time.
 	if s.observedAt.IsZero() || !verified.Equal(s.verified) {
@@ -73,7 +73,7 @@ func (s *schedule) isDue(verified, now time.Time) bool {
 	return inFuture || unchangedForPeriod
 }
 
-// runIfDue verifies and repairs the replica of a volume if its schedule says so.
+// runIfDue verifies and repairs the copy of a volume if its schedule says so.
 func (s *Scrubber) runIfDue(ctx context.Context, volume string, sched *schedule) {
 	log := s.cfg.Log.WithField("volume", volume)
 	verified, err := s.cfg.LastVerified(ctx, volume)

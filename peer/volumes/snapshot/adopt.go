@@ -17,14 +17,14 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/mountinfo"
 )
 
-// Adopt creates a complete replica with the snapshot time at in the directory root, from the tree of a volume on the same file system.
+// Adopt creates a complete copy with the snapshot time at in the directory root, from the tree of a volume on the same file system.
 // Nobody may write to the volume. Before each change to the disk Adopt calls checkAborted, and stops if that returns an error.
 //
-// The replica's files are hard links to those of the volume, and get their checksums from the first [Store.SparseState]. Only files in
+// The copy's files are hard links to those of the volume, and get their checksums from the first [Store.SparseState]. Only files in
 // another btrfs subvolume are copied. Mounts below the volume are left out. The volume's tree stays as it is, and the caller removes it
 // afterwards.
 //
-// root must be empty, or hold what an earlier Adopt has left. If that is a complete replica with the same time, Adopt does nothing, since
+// root must be empty, or hold what an earlier Adopt has left. If that is a complete copy with the same time, Adopt does nothing, since
 // the caller may already have removed a part of the tree.
 func Adopt(root *os.Root, volume *os.Root, at time.Time, checkAborted func() error) error {
 	current, err := readTime(root, indexFile)
@@ -56,7 +56,7 @@ func Adopt(root *os.Root, volume *os.Root, at time.Time, checkAborted func() err
 	return store.adoptVolume(volume, at)
 }
 
-// adoptVolume links the files of a volume into an empty replica, and writes an index with the snapshot time at.
+// adoptVolume links the files of a volume into an empty copy, and writes an index with the snapshot time at.
 func (s *Store) adoptVolume(volume *os.Root, at time.Time) error {
 	mounted, err := mountinfo.PointsBelow(volume.Name())
 	if err != nil {
@@ -93,14 +93,14 @@ type inode struct{ device, number uint64 }
 
 type adoption struct {
 	store       *Store
-	files       *os.File // the replica's filesDir
+	files       *os.File // the copy's filesDir
 	mountPoints []string
 	entries     map[string]dirsync.Entry
 	ids         map[inode]uint64
 	usedIDs     map[uint64]bool // the file IDs that are in use
 }
 
-// walk adds the contents of a volume's directory to the new replica, recursively. dirPath is the path of dir in the
+// walk adds the contents of a volume's directory to the new copy, recursively. dirPath is the path of dir in the
 // volume. Mount points are skipped.
 func (a *adoption) walk(dir *os.Root, dirPath string) error {
 	dirFile, err := dir.Open(".")
@@ -128,7 +128,7 @@ func (a *adoption) walk(dir *os.Root, dirPath string) error {
 	return nil
 }
 
-// adoptEntry adds one entry of dir to the new replica, unless it is a socket. name is the entry's path in the volume, and
+// adoptEntry adds one entry of dir to the new copy, unless it is a socket. name is the entry's path in the volume, and
 // dirFile is dir as an open file.
 func (a *adoption) adoptEntry(dir *os.Root, dirFile *os.File, name string) error {
 	base := path.Base(name)
@@ -170,7 +170,7 @@ func (a *adoption) walkSubdir(parent *os.Root, name string) error {
 	return errors.Join(err, dir.Close())
 }
 
-// link hard-links a regular file into the replica, or copies it if that is impossible, and returns its ID. A file with several names is
+// link hard-links a regular file into the copy, or copies it if that is impossible, and returns its ID. A file with several names is
 // linked once.
 func (a *adoption) link(dir *os.Root, dirFile *os.File, base string, info fs.FileInfo) (uint64, error) {
 	stat := info.Sys().(*syscall.Stat_t)

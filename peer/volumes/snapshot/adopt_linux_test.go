@@ -50,7 +50,7 @@ func dieAfter(steps int) func() error {
 	}
 }
 
-// TestAdopt interrupts Adopt at each step, and then expects a replica that shares the volume's inodes.
+// TestAdopt interrupts Adopt at each step, and then expects a copy that shares the volume's inodes.
 func TestAdopt(t *testing.T) {
 	from, dir, at := mutatedTree(t), t.TempDir(), time.Unix(1000, 0).UTC()
 	want, volume, root := describe(t, from), openRoot(t, from), openRoot(t, dir)

@@ -16,14 +16,14 @@ import (
 )
 
 const (
-	clonePause = 50 * time.Millisecond // the wait between two attempts to link a replica while it does not change
+	clonePause = 50 * time.Millisecond // the wait between two attempts to link a copy while it does not change
 	// cloneWait is how long Clone waits for a committed delta to be applied. The node may have crashed while applying it, so after this
 	// time the clone gets the delta too, and applies it itself.
 	cloneWait = 2 * time.Second
-	cloneFile = "clone" // a marker: the files of this replica are links to those of another one
+	cloneFile = "clone" // a marker: the files of this copy are links to those of another one
 )
 
-// Clone clones the replica in the directory "from", with all its snapshots, into the empty directory "to". Both paths are
+// Clone clones the copy in the directory "from", with all its snapshots, into the empty directory "to". Both paths are
 // relative to parent, and on one file system. The two share their files by hard links until one of them changes a file.
 // The original may be updated meanwhile. The error is ErrIncomplete if it is not complete.
 //
@@ -83,7 +83,7 @@ type cloner struct {
 	committed    bool // the original has a committed delta that is not fully applied
 }
 
-// try links the replica's files into the clone, and reports whether the replica stayed unchanged meanwhile. elapsed is
+// try links the copy's files into the clone, and reports whether the copy stayed unchanged meanwhile. elapsed is
 // the time since the first attempt.
 func (c cloner) try(elapsed time.Duration) (bool, error) {
 	before, err := stateKey(c.root)
@@ -118,7 +118,7 @@ func (c cloner) try(elapsed time.Duration) (bool, error) {
 	return after == before, nil
 }
 
-// belongsInClone reports whether the path name in the replica's directory belongs in a clone.
+// belongsInClone reports whether the path name in the copy's directory belongs in a clone.
 func (c cloner) belongsInClone(name string) bool {
 	switch name {
 	case indexFile, filesDir, historyDir, legacyDir, damageDir:

@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot/sstable"
 )
 
-// CommitOrAbort is the second phase of the commit, for the replicas of one volume group. If all have prepared the next snapshot, it
+// CommitOrAbort is the second phase of the commit, for the copies of one volume group. If all have prepared the next snapshot, it
 // applies their deltas. Otherwise it discards the deltas, so either way all end at the same snapshot. It is also the crash recovery: it
 // can be called again after an error, and by another process.
 func CommitOrAbort(all []*Store) error {
@@ -20,7 +20,7 @@ func CommitOrAbort(all []*Store) error {
 		return err
 	}
 
-	// No replica may change before all have committed.
+	// No copy may change before all have committed.
 	for _, store := range all {
 		if err := store.commitIfPrepared(at); err != nil {
 			return err
@@ -38,7 +38,7 @@ func CommitOrAbort(all []*Store) error {
 		}
 	}
 
-	// Prune last, so that trouble with one history leaves no replica behind the others.
+	// Prune last, so that trouble with one history leaves no copy behind the others.
 	for _, store := range changed {
 		if err := store.prune(volumeChanged); err != nil {
 			return err
@@ -149,7 +149,7 @@ func (s *Store) checkDelta() error {
 	return nil
 }
 
-// invalidateIndex gives up an index that cannot be trusted. The replica is then like one whose initial sync was interrupted: the primary
+// invalidateIndex gives up an index that cannot be trusted. The copy is then like one whose initial sync was interrupted: the primary
 // sends all entries, and the blocks that differ. The undo records stay on the disk until they expire, but cannot be restored.
 func (s *Store) invalidateIndex() error {
 	s.dropCachedState()
@@ -207,7 +207,7 @@ func (s *Store) dropUnusedBases() error {
 	return nil
 }
 
-// replaceIndex atomically replaces the replica's index with x. It sets the file's mtime to unchangedUntil, the latest time at which the
+// replaceIndex atomically replaces the copy's index with x. It sets the file's mtime to unchangedUntil, the latest time at which the
 // volume was known to be as the index describes it.
 func (s *Store) replaceIndex(x *index, unchangedUntil time.Time) error {
 	defer s.dropCachedState()

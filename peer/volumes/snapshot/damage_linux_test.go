@@ -23,7 +23,7 @@ func wantDamaged(t testing.TB, what string, err error, names ...string) {
 	}
 }
 
-// TestRepair damages a replica in each way. The primary sends only the damaged blocks, and earlier snapshots are restored intact.
+// TestRepair damages a copy in each way. The primary sends only the damaged blocks, and earlier snapshots are restored intact.
 func TestRepair(t *testing.T) {
 	r := newRig(t)
 	r.files = volume{
@@ -75,7 +75,7 @@ func TestStateReadsNoData(t *testing.T) {
 	}
 }
 
-// TestDamageIsReplaced has the primary overwrite and delete data of which the replica has bad bytes.
+// TestDamageIsReplaced has the primary overwrite and delete data of which the copy has bad bytes.
 func TestDamageIsReplaced(t *testing.T) {
 	for _, deleted := range []bool{false, true} {
 		r := newRig(t)
@@ -130,7 +130,7 @@ func TestArrangeDamaged(t *testing.T) {
 	}
 }
 
-// TestDamagedNames expects a primary to rebuild a replica whose index is damaged, without sending the data again.
+// TestDamagedNames expects a primary to rebuild a copy whose index is damaged, without sending the data again.
 func TestDamagedNames(t *testing.T) {
 	for what, do := range map[string]func(t *testing.T, names string, size int64){
 		"empty":  func(t *testing.T, names string, _ int64) { testkit.Must(t, os.Truncate(names, 0)) },
@@ -173,7 +173,7 @@ func (r *rig) churn(i int) {
 	delete(r.files, fmt.Sprint("log", (i+2)%5))
 }
 
-// TestVerifyAtEachStep verifies and checks an intact replica at each step of its updates.
+// TestVerifyAtEachStep verifies and checks an intact copy at each step of its updates.
 func TestVerifyAtEachStep(t *testing.T) {
 	r := memoryRig(t)
 	r.churn(0)
@@ -189,7 +189,7 @@ func TestVerifyAtEachStep(t *testing.T) {
 	}
 }
 
-// TestVerifyIsSlow updates a replica whenever Verify waits. It finds the damage, and no other.
+// TestVerifyIsSlow updates a copy whenever Verify waits. It finds the damage, and no other.
 func TestVerifyIsSlow(t *testing.T) {
 	r := newRig(t)
 	r.churn(0)

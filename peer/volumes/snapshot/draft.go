@@ -42,7 +42,7 @@ func (s *Store) writeDraft(changes sstable.Stack, next indexMeta, neededBytes in
 }
 
 // dropHistoryIfFull handles a failure to store the draft. If the disk is full, it drops the draft and the whole history,
-// since keeping the replica current matters more. It returns any other error unchanged.
+// since keeping the copy current matters more. It returns any other error unchanged.
 func (s *Store) dropHistoryIfFull(draftErr error) error {
 	if !isDiskFull(draftErr) {
 		return draftErr

@@ -15,14 +15,14 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
 )
 
-// FilesIn returns the directory with the files of the current snapshot, given that of a replica.
-func FilesIn(replica string) string { return path.Join(replica, filesDir) }
+// FilesIn returns the directory with the files of the current snapshot, given that of a copy.
+func FilesIn(volumeCopy string) string { return path.Join(volumeCopy, filesDir) }
 
 // Export copies the current snapshot as a plain tree into the empty directory dst, with attributes, hard links and holes. The tree shares
-// no inode with the replica, and is durable when Export returns. Unless only is nil, the tree has only the paths for which it returns
+// no inode with the copy, and is durable when Export returns. Unless only is nil, the tree has only the paths for which it returns
 // true, and their parent directories. Damaged files are copied as they are, and missing ones are left out: see [Check].
 //
-// Nobody may change the replica meanwhile. After an error, the directory may hold a part of the tree.
+// Nobody may change the copy meanwhile. After an error, the directory may hold a part of the tree.
 func (s *Store) Export(dst *os.Root, only func(name string) bool) error {
 	if IsDetachedOrLost(s.root) {
 		return ErrIncomplete
@@ -83,7 +83,7 @@ func withParents(idx *index, filter func(string) bool) (func(string) bool, error
 	return func(name string) bool { return accepted[name] }, nil
 }
 
-// copyTree builds the tree that idx describes at workDir/Tree in dst, with copies of the replica's files.
+// copyTree builds the tree that idx describes at workDir/Tree in dst, with duplicates of the copy's files.
 func (s *Store) copyTree(idx *index, dst *os.Root, workDir string, include func(string) bool) error {
 	workRoot, err := dst.OpenRoot(workDir)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 // manyFiles is the number of written files from which one syncfs(2) is quicker than an fsync(2) for each.
 const manyFiles = 500
 
-// dataPath returns the path, within the replica's directory, of the file with this ID.
+// dataPath returns the path, within the copy's directory, of the file with this ID.
 func dataPath(id uint64) string { return filesDir + "/" + formatID(id) }
 
 func formatID(id uint64) string { return strconv.FormatUint(id, 10) }
@@ -24,7 +24,7 @@ func parseID(name string) (uint64, bool) {
 	return id, err == nil && name[0] != '0'
 }
 
-// validateStep checks that a replica can apply a step, and returns the ID of the file that the step changes.
+// validateStep checks that a copy can apply a step, and returns the ID of the file that the step changes.
 func validateStep(step dirsync.Step) (uint64, error) {
 	id, ok := parseID(step.Name)
 	if !ok {
@@ -42,7 +42,7 @@ func validateStep(step dirsync.Step) (uint64, error) {
 	return id, nil
 }
 
-// isSupported reports whether a replica can apply steps with this operation.
+// isSupported reports whether a copy can apply steps with this operation.
 func isSupported(operation dirsync.Do) bool {
 	switch operation {
 	case dirsync.Create, dirsync.Remove, dirsync.Resize, dirsync.Write:
@@ -54,7 +54,7 @@ func isSupported(operation dirsync.Do) bool {
 
 func isValidOffset(offset int64) bool { return 0 <= offset && offset <= maxFileSize/2 }
 
-// files applies steps to the files of a replica. Steps are idempotent, so a delta can be replayed after a crash.
+// files applies steps to the files of a copy. Steps are idempotent, so a delta can be replayed after a crash.
 type files struct {
 	root *os.Root
 	file *os.File // the file that was last written to, kept open; or nil

@@ -72,7 +72,7 @@ func FuzzLegacy(f *testing.F) {
 	})
 }
 
-// FuzzNames opens an arbitrary file as the index of a replica.
+// FuzzNames opens an arbitrary file as the index of a copy.
 func FuzzNames(f *testing.F) {
 	root, err := os.OpenRoot(f.TempDir())
 	testkit.Must(f, err)

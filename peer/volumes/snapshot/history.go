@@ -44,7 +44,7 @@ func archiveDirOf(at int64) string { return path.Join(archiveDir, strconv.Format
 // [Clone] it marks the original too.
 func markDamaged(root *os.Root, name string) error { return root.Chmod(name, 0o400) }
 
-// listRecords lists the undo records of a replica by their file names alone, the oldest first.
+// listRecords lists the undo records of a copy by their file names alone, the oldest first.
 func listRecords(root *os.Root) ([]undoRecord, error) {
 	names, err := listDir(root, historyDir)
 	if err != nil {
@@ -113,7 +113,7 @@ func markCovered(records []undoRecord) {
 	}
 }
 
-// loadRecords lists the undo records of a replica with their sizes, damage marks and metadata, the oldest first. It caches
+// loadRecords lists the undo records of a copy with their sizes, damage marks and metadata, the oldest first. It caches
 // the metadata in cache, by file name.
 func loadRecords(root *os.Root, cache map[string]recordMeta) ([]undoRecord, error) {
 	for {
@@ -215,10 +215,10 @@ func usableChain(records []undoRecord, newest int64) []undoRecord {
 
 // List returns the times of the snapshots that [Store.Rollback] can restore, the oldest first. The last is the current snapshot.
 //
-// It leaves out snapshots that need a part of the history that is known to be damaged or missing. Damage to the replica's current files
+// It leaves out snapshots that need a part of the history that is known to be damaged or missing. Damage to the copy's current files
 // does not count, since the primary repairs that.
 func List(root *os.Root) (times []time.Time, err error) {
-	// Repeat until the replica has not changed during the listing.
+	// Repeat until the copy has not changed during the listing.
 	for {
 		before, err := stateKey(root)
 		if err != nil {
@@ -236,7 +236,7 @@ func List(root *os.Root) (times []time.Time, err error) {
 	}
 }
 
-// stateKey returns a string that changes whenever the replica applies a delta or its set of undo records changes.
+// stateKey returns a string that changes whenever the copy applies a delta or its set of undo records changes.
 func stateKey(root *os.Root) (string, error) {
 	version, err := versionOf(root)
 	if err != nil {
@@ -255,7 +255,7 @@ func stateKey(root *os.Root) (string, error) {
 }
 
 // listOnce is one attempt of [List]: it returns the times of the restorable snapshots, the oldest first. The result is only valid if the
-// replica does not change meanwhile.
+// copy does not change meanwhile.
 func listOnce(root *os.Root) ([]time.Time, error) {
 	current, err := readTime(root, indexFile)
 	if err != nil {
@@ -332,7 +332,7 @@ func addLostArchivedFiles(root *os.Root, record sstable.Stack, gaps damage) erro
 	})
 }
 
-// DamagedRecords returns how many undo records of a replica's history are known to be damaged. The primary cannot repair these, since it
+// DamagedRecords returns how many undo records of a copy's history are known to be damaged. The primary cannot repair these, since it
 // has only the current data.
 func DamagedRecords(root *os.Root) (n int, err error) {
 	records, err := loadRecords(root, map[string]recordMeta{})

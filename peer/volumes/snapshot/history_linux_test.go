@@ -223,7 +223,7 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// TestNoRoomForHistory overwrites more than the history can hold. The replica is updated all the same.
+// TestNoRoomForHistory overwrites more than the history can hold. The copy is updated all the same.
 func TestNoRoomForHistory(t *testing.T) {
 	r := rigIn(t, smallDisk(t, 5<<20))
 	r.files["db"] = noise(1, 2<<20)

@@ -77,7 +77,7 @@ func TestManyNames(t *testing.T) {
 	wantNames()
 }
 
-// TestSparse takes a file of 200 GB with a little data through all operations of a replica.
+// TestSparse takes a file of 200 GB with a little data through all operations of a copy.
 func TestSparse(t *testing.T) {
 	testkit.NeedHoles(t)
 	const size = 200 << 30
@@ -109,7 +109,7 @@ func TestSparse(t *testing.T) {
 	}
 }
 
-// BenchmarkTurn measures an update that changes one of many files of 4 KB. It also reports the live heap while the replica is open.
+// BenchmarkTurn measures an update that changes one of many files of 4 KB. It also reports the live heap while the copy is open.
 func BenchmarkTurn(b *testing.B) {
 	for _, n := range []uint64{20_000, 200_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {

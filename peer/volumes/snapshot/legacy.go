@@ -27,7 +27,7 @@ const (
 	legacySuffix = ".legacy"
 )
 
-// appendLegacyRecords appends the files in legacyDir to the undo records of a replica.
+// appendLegacyRecords appends the files in legacyDir to the undo records of a copy.
 func appendLegacyRecords(root *os.Root, records []undoRecord) ([]undoRecord, error) {
 	names, err := listDir(root, legacyDir)
 	if err != nil {
@@ -181,7 +181,7 @@ func (s *Store) upgradeCommitted(committed *index) error {
 		return err
 	}
 	if len(damaged) > 0 {
-		return nil // the replica continues without checksums, which are computed later
+		return nil // the copy continues without checksums, which are computed later
 	}
 
 	entries, err := committed.names()

@@ -47,7 +47,7 @@ func parseTime(t testing.TB, s string) time.Time {
 	return time.Unix(n, 0).UTC()
 }
 
-// releasedRig returns a rig for a replica that 585abb0 has written, not yet opened, and the snapshots that the release listed.
+// releasedRig returns a rig for a copy that 585abb0 has written, not yet opened, and the snapshots that the release listed.
 func releasedRig(t testing.TB, dir string) (r *rig, listed []time.Time) {
 	r = &rig{
 		TB: t, dir: dir, root: openRoot(t, dir), ids: map[string]uint64{"1": 1, "2": 2, "3": 3, "4": 4}, contents: map[time.Time]volume{},
@@ -68,8 +68,8 @@ func releasedRig(t testing.TB, dir string) (r *rig, listed []time.Time) {
 	return r, listed
 }
 
-// TestReleased opens each replica that 585abb0 has left in a crash, and crashes again at each step of the recovery. All snapshots that
-// the release listed can be restored, also after the replica has got checksums and a new snapshot.
+// TestReleased opens each copy that 585abb0 has left in a crash, and crashes again at each step of the recovery. All snapshots that
+// the release listed can be restored, also after the copy has got checksums and a new snapshot.
 func TestReleased(t *testing.T) {
 	all, err := filepath.Glob(filepath.Join(released(t), "copy-*[^t]"))
 	if err != nil || len(all) < 20 {
@@ -103,7 +103,7 @@ func TestReleased(t *testing.T) {
 	}
 }
 
-// TestReleasedUntouched restores from replicas that no primary has connected to since the upgrade.
+// TestReleasedUntouched restores from copies that no primary has connected to since the upgrade.
 func TestReleasedUntouched(t *testing.T) {
 	dir := released(t)
 	for _, name := range []string{"copy-both", "copy-5-0"} {
@@ -117,7 +117,7 @@ func TestReleasedUntouched(t *testing.T) {
 	}
 }
 
-// TestReleasedDuplicate restores from the duplicate of such a replica, after a task has overwritten the files of the original.
+// TestReleasedDuplicate restores from the duplicate of such a copy, after a task has overwritten the files of the original.
 func TestReleasedDuplicate(t *testing.T) {
 	dir := released(t)
 	for _, name := range []string{"copy-both", "copy-5-0"} {
@@ -169,7 +169,7 @@ func TestReleasedIsMerged(t *testing.T) {
 	r.wantBack(r.snapshots()...)
 }
 
-// TestReleasedDied restores from a replica whose node crashed in the middle of a delta, and that nobody has opened since.
+// TestReleasedDied restores from a copy whose node crashed in the middle of a delta, and that nobody has opened since.
 func TestReleasedDied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		committed, err := filepath.Glob(filepath.Join(released(t), "copy-5-*", "sure"))

@@ -21,7 +21,7 @@ import (
 
 var seeds = flag.Uint64("seeds", 6, "how many seeds TestModel tries")
 
-// model draws random events for a replica, and knows the content of each snapshot.
+// model draws random events for a copy, and knows the content of each snapshot.
 type model struct {
 	*rig
 	rng *rand.Rand
@@ -88,7 +88,7 @@ func (m model) raw() error {
 	return m.commit()
 }
 
-// damage damages a file of the replica, and has it found. The primary may change the file before it repairs it.
+// damage damages a file of the copy, and has it found. The primary may change the file before it repairs it.
 func (m model) damage() {
 	names := slices.Sorted(maps.Keys(m.files))
 	if len(names) == 0 {
@@ -134,7 +134,7 @@ func (m model) survive(sound bool, do func() error) (err error) {
 	return err
 }
 
-// TestModel draws steps, crashes, damage, a full disk and time. Each snapshot that the replica lists is restored as it was, and none of
+// TestModel draws steps, crashes, damage, a full disk and time. Each snapshot that the copy lists is restored as it was, and none of
 // the last hour is dropped without a notification.
 func TestModel(t *testing.T) {
 	t.Parallel()
@@ -168,7 +168,7 @@ func (m model) run() {
 		} else {
 			err = m.survive(true, m.raw)
 		}
-		if err != nil { // the primary goes on from what the replica has
+		if err != nil { // the primary goes on from what the copy has
 			m.store.SetFree(func() int64 { return 1 << 40 })
 			m.update()
 		}

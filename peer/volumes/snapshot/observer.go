@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// observer reads a replica that another goroutine may update meanwhile. It needs no lock: files change only while a committed delta is
+// observer reads a copy that another goroutine may update meanwhile. It needs no lock: files change only while a committed delta is
 // applied, and then only in the blocks that the delta names.
 type observer struct {
 	root     *os.Root
@@ -16,14 +16,14 @@ type observer struct {
 	inFlight *pending // the committed delta that is being applied, or nil
 }
 
-// stateVersion changes whenever a replica begins or finishes applying a delta, or gets another index.
+// stateVersion changes whenever a copy begins or finishes applying a delta, or gets another index.
 type stateVersion struct {
 	committed, current int64 // the snapshot times in committedFile and indexFile, in ns since 1970
 	isCommitted        bool
 	base               string
 }
 
-// versionOf returns a value that changes whenever a replica begins or finishes applying an update. Readers compare it to
+// versionOf returns a value that changes whenever a copy begins or finishes applying an update. Readers compare it to
 // detect concurrent changes.
 func versionOf(root *os.Root) (stateVersion, error) {
 	committed, err := readTime(root, committedFile) // first, since it is renamed to indexFile
@@ -58,7 +58,7 @@ func (o *observer) close() {
 	o.inFlight = nil
 }
 
-// open opens the replica's index, and reads the committed delta if there is one. The observer must be closed.
+// open opens the copy's index, and reads the committed delta if there is one. The observer must be closed.
 func (o *observer) open() error {
 	idx, err := openIndex(o.root, indexFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -83,7 +83,7 @@ func (o *observer) open() error {
 	return nil
 }
 
-// readConsistent calls read with o.index open, and repeats that until the replica has not changed during the call.
+// readConsistent calls read with o.index open, and repeats that until the copy has not changed during the call.
 func (o *observer) readConsistent(read func() error) error {
 	before, err := versionOf(o.root)
 	if err != nil {
@@ -190,10 +190,10 @@ func (o *observer) quickCheck() (damage, error) {
 	return o.confirm(suspect)
 }
 
-// Check looks for damage in a replica without reading all data, and returns the sorted paths of the damaged files. It
+// Check looks for damage in a copy without reading all data, and returns the sorted paths of the damaged files. It
 // checks that each file exists and has the right size, and rereads only blocks that were found damaged before.
 //
-// It changes nothing, and may run during an update. The error is ErrDamaged if the index cannot be read. A replica that
+// It changes nothing, and may run during an update. The error is ErrDamaged if the index cannot be read. A copy that
 // has no index yet, or is [Store.Detached], has no damage.
 func Check(root *os.Root) (damaged []string, err error) {
 	detached, err := exists(root, DetachedTree)
@@ -204,14 +204,14 @@ func Check(root *os.Root) (damaged []string, err error) {
 		return nil, nil
 	}
 
-	replica := observer{root: root}
-	defer replica.close()
-	found, err := replica.quickCheck()
+	volumeCopy := observer{root: root}
+	defer volumeCopy.close()
+	found, err := volumeCopy.quickCheck()
 	if errors.Is(err, ErrIncomplete) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	return replica.index.damagedPaths(found)
+	return volumeCopy.index.damagedPaths(found)
 }

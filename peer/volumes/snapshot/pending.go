@@ -287,7 +287,7 @@ func (f *pendingFile) sumsAfterDelta(chunkNum int64, oldSums sums) sums {
 	return newSums
 }
 
-// scanFiles reads the files of a replica that has no index yet, and returns them as if a delta had just written them. That lets an
+// scanFiles reads the files of a copy that has no index yet, and returns them as if a delta had just written them. That lets an
 // interrupted initial sync resume.
 func scanFiles(root *os.Root, before *index, checkAborted func() error) (*pending, error) {
 	names, err := listDir(root, filesDir)
@@ -311,7 +311,7 @@ func scanFiles(root *os.Root, before *index, checkAborted func() error) (*pendin
 	return delta, nil
 }
 
-// scanFile reads one file of a replica, and returns its size and checksums.
+// scanFile reads one file of a copy, and returns its size and checksums.
 func scanFile(root *os.Root, id uint64, buf []byte, checkAborted func() error) (*pendingFile, error) {
 	// No index says how large the file should be, so expect the size that it has.
 	reader, err := openContent(root, dataPath(id), 0)

@@ -11,7 +11,7 @@ import (
 )
 
 // Prepare ends the delta, given all entries that the volume has at the snapshot time at, which must be later than the current one. It is
-// the first phase of the commit: when it returns, the delta, the new index and the undo record are durable, but the replica's files are
+// the first phase of the commit: when it returns, the delta, the new index and the undo record are durable, but the copy's files are
 // unchanged until [CommitOrAbort].
 //
 // The error is ErrDamaged if damage was found that [Store.SparseState] has not reported.

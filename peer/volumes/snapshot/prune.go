@@ -67,7 +67,7 @@ func (s *Store) loadLedger() (*ledger, error) {
 	return ledger, nil
 }
 
-// readLedger reads the ledger of a replica. It returns a new one if the file is missing or damaged.
+// readLedger reads the ledger of a copy. It returns a new one if the file is missing or damaged.
 func readLedger(root *os.Root) (*ledger, error) {
 	stored := &ledger{}
 	err := readJSON(root, ledgerFile, stored)
@@ -80,7 +80,7 @@ func readLedger(root *os.Root) (*ledger, error) {
 	return stored, nil
 }
 
-// history is the ledger and the undo records of a replica, as pruning needs them.
+// history is the ledger and the undo records of a copy, as pruning needs them.
 type history struct {
 	*ledger
 	usable []undoRecord // the chain that leads back from the current snapshot, the oldest first

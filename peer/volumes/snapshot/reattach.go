@@ -59,8 +59,8 @@ func checkEntry(tree *os.Root, name string, entry dirsync.Entry) error {
 	return nil
 }
 
-// Reattach undoes [Store.Detach]: the files of the tree at [DetachedTree] become those of the replica again, which so has all its
-// snapshots back. The caller must have checked that tree with [Store.Matches]. The replica counts as detached until one last rename, and
+// Reattach undoes [Store.Detach]: the files of the tree at [DetachedTree] become those of the copy again, which so has all its
+// snapshots back. The caller must have checked that tree with [Store.Matches]. The copy counts as detached until one last rename, and
 // Reattach can be called again until then.
 func (s *Store) Reattach() error {
 	idx, err := openIndex(s.root, indexFile)

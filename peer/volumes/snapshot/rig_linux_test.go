@@ -46,18 +46,18 @@ func resized(b []byte, n int) []byte {
 	return out
 }
 
-// rig is a replica, and a primary that has its volume in memory.
+// rig is a copy, and a primary that has its volume in memory.
 type rig struct {
 	testing.TB
 	dir   string
-	root  *os.Root // the replica's directory, for functions that only read
+	root  *os.Root // the copy's directory, for functions that only read
 	store *snapshot.Store
 	alive func() error
 	free  func() int64 // nil for the real disk
 
 	files    volume
 	ids      map[string]uint64
-	has      dirsync.State // what the primary believes the replica has
+	has      dirsync.State // what the primary believes the copy has
 	at       time.Time     // the last snapshot that was sent
 	contents map[time.Time]volume
 	sent     int // the bytes of data sent
@@ -93,7 +93,7 @@ func openRoot(t testing.TB, dir string) *os.Root {
 
 func alive() error { return nil }
 
-// open opens and recovers the replica, as after a crash of the node.
+// open opens and recovers the copy, as after a crash of the node.
 func (r *rig) open() (err error) {
 	root, err := os.OpenRoot(r.dir)
 	testkit.Must(r, err)
@@ -130,7 +130,7 @@ func (r *rig) id(name string) uint64 {
 	return r.ids[name]
 }
 
-// path returns where the replica has a file.
+// path returns where the copy has a file.
 func (r *rig) path(name string) string {
 	return filepath.Join(r.dir, "files", strconv.FormatUint(r.id(name), 10))
 }
@@ -220,7 +220,7 @@ func (r *rig) snapshots() []time.Time {
 	return all
 }
 
-// rollback restores a snapshot of the replica in dir as a plain tree, and returns the tree's path.
+// rollback restores a snapshot of the copy in dir as a plain tree, and returns the tree's path.
 func rollback(t testing.TB, dir string, at time.Time) (string, error) {
 	t.Helper()
 	to, err := os.MkdirTemp(filepath.Dir(dir), "clone")

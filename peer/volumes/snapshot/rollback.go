@@ -153,7 +153,7 @@ func (r *undoer) scanRecord(record sstable.Stack, rank int) error {
 	})
 }
 
-// applyStep applies a step to a file of the clone. Nothing is lost, since the original replica has all the data.
+// applyStep applies a step to a file of the clone. Nothing is lost, since the original copy has all the data.
 func (r *undoer) applyStep(step dirsync.Step) error {
 	return r.store.runSteps(func() error { return r.store.files.apply(erase.Scratch, step) })
 }
@@ -271,7 +271,7 @@ func (r *undoer) verifyAndWriteIndex(w *sstable.Writer, earlier, restored *index
 }
 
 // verifyFile checks a rolled-back file against the index, and adds the first mismatch to damaged. It first breaks the
-// file's hard link to the original replica.
+// file's hard link to the original copy.
 func (r *undoer) verifyFile(idx *index, id uint64, f file, damaged damage) error {
 	store := r.store
 	if err := store.checkAborted(); err != nil {

@@ -16,7 +16,7 @@ import (
 // blocksPerPart is the number of block checksums in one list of [dirsync.State.Sparse]. It is a multiple of blocksPerChunk.
 const blocksPerPart = 512
 
-// Names returns the entries of the current snapshot by path, or none if the replica is not complete. If the index is damaged, the replica
+// Names returns the entries of the current snapshot by path, or none if the copy is not complete. If the index is damaged, the copy
 // becomes incomplete, so that the primary can rebuild it.
 func (s *Store) Names() (map[string]dirsync.Entry, error) {
 	x, err := s.verifiedIndex()
@@ -59,7 +59,7 @@ func (s *Store) verifyCurrentIndex() error {
 	return idx.verify()
 }
 
-// SparseState returns the files and block checksums of the replica, for the primary's [dirsync.NewStoreSource]. It must not be called
+// SparseState returns the files and block checksums of the copy, for the primary's [dirsync.NewStoreSource]. It must not be called
 // while a delta arrives.
 //
 // It reads only files that have no checksums yet, and checks the sizes of the others. Blocks that are known to be damaged or missing get

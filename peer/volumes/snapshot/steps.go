@@ -20,7 +20,7 @@ const maxStepBytes = 1 << 20
 // stepBuffers has buffers for one step. Clearing a new one would take longer than reading a small delta.
 var stepBuffers = sync.Pool{New: func() any { return new([maxStepBytes]byte) }}
 
-// writeStep appends a step to a delta file, with only the fields that a replica needs.
+// writeStep appends a step to a delta file, with only the fields that a copy needs.
 func writeStep(out *bufio.Writer, step dirsync.Step) error {
 	header := out.AvailableBuffer()
 	header = binary.AppendVarint(header, int64(step.Do))
@@ -84,7 +84,7 @@ func unexpectedIfEOF(err error) error {
 	return err
 }
 
-// readSteps calls do with each step of the replica's delta file, if there is one. The data of a step are valid only until do returns.
+// readSteps calls do with each step of the copy's delta file, if there is one. The data of a step are valid only until do returns.
 func readSteps(root *os.Root, do func(dirsync.Step) error) error {
 	f, err := root.Open(deltaFile)
 	if err != nil {

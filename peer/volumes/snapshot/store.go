@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot/sstable"
 )
 
-// The names in the directory of a replica. The package comment describes the first five.
+// The names in the directory of a copy. The package comment describes the first five.
 const (
 	filesDir         = "files"
 	deltaFile        = "difference"
@@ -21,13 +21,13 @@ const (
 	newIndexFile     = "new"           // an index that is being written
 	changeFile       = "change"        // a temporary table of changes to the index
 	unshareFile      = "own"           // a private copy that is about to replace a file with other hard links
-	damagedIndexFile = "names.damaged" // a damaged index, kept until the replica is complete again
+	damagedIndexFile = "names.damaged" // a damaged index, kept until the copy is complete again
 )
 
-// ErrDamaged says that a part of a replica is not as it was written. The primary repairs that when it connects again.
+// ErrDamaged says that a part of a copy is not as it was written. The primary repairs that when it connects again.
 var ErrDamaged = sstable.ErrDamaged
 
-// Store is the replica of one volume on the disk, with its snapshots. It is not safe for concurrent use.
+// Store is the copy of one volume on the disk, with its snapshots. It is not safe for concurrent use.
 type Store struct {
 	// Notify, unless nil, is called with a sentence for users when snapshots are lost or dropped before their time.
 	Notify func(text string)
@@ -37,8 +37,8 @@ type Store struct {
 	freeBytes    func() int64 // returns the free bytes on the disk
 	reserve      Reserve      // may be nil
 
-	isClone     bool // the replica was made by Clone
-	hasSnapshot bool // the replica has an index, and so a snapshot
+	isClone     bool // the copy was made by Clone
+	hasSnapshot bool // the copy has an index, and so a snapshot
 	files       files
 	current     *index        // the index of the current snapshot; nil until it is needed
 	pending     *pending      // tracks the steps of the next delta; nil until it is needed
@@ -52,7 +52,7 @@ type Store struct {
 	prunedAt      time.Time             // when prune last ran
 }
 
-// Open opens the replica in the directory root, which may be empty. The Store calls checkAborted before each change to the disk,
+// Open opens the copy in the directory root, which may be empty. The Store calls checkAborted before each change to the disk,
 // and stops if that returns an error. [CommitOrAbort] must be called before anything else, to recover from a crash.
 func Open(root *os.Root, checkAborted func() error) (*Store, error) {
 	// Remove what a crash may have left.
@@ -81,7 +81,7 @@ func Open(root *os.Root, checkAborted func() error) (*Store, error) {
 	}, nil
 }
 
-// Close closes the replica's files, and root. A delta that is not prepared is deleted.
+// Close closes the copy's files, and root. A delta that is not prepared is deleted.
 func (s *Store) Close() error {
 	s.dropCachedState()
 	err := s.files.close()
@@ -91,7 +91,7 @@ func (s *Store) Close() error {
 	return errors.Join(err, s.root.Close())
 }
 
-// index returns the index of the current snapshot. It is empty while the replica is not complete.
+// index returns the index of the current snapshot. It is empty while the copy is not complete.
 func (s *Store) index() (*index, error) {
 	if s.current != nil {
 		return s.current, nil
@@ -166,7 +166,7 @@ func (s *Store) Add(step dirsync.Step) error {
 	return writeStep(s.buffer, step)
 }
 
-// applyStep applies a step to the replica's files, and drops old snapshots if the disk is full.
+// applyStep applies a step to the copy's files, and drops old snapshots if the disk is full.
 func (s *Store) applyStep(why erase.Reason, step dirsync.Step) error {
 	return s.retryIfFull(func() error { return s.files.apply(why, step) })
 }
@@ -204,7 +204,7 @@ func (s *Store) closeDelta() error {
 }
 
 // MarkUnchanged records that the volume was still as in the current snapshot at the later time at, which [Time] then returns. The error
-// is ErrDamaged if the replica has damage that waits for repair.
+// is ErrDamaged if the copy has damage that waits for repair.
 func (s *Store) MarkUnchanged(at time.Time) error {
 	return s.runSteps(
 		func() error { return s.checkNewDamage(nil) },

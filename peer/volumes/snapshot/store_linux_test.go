@@ -22,19 +22,19 @@ const day = 24 * time.Hour
 
 var errKilled = errors.New("killed")
 
-// pair is a volume group of two volumes, and their replicas.
+// pair is a volume group of two volumes, and their copies.
 type pair struct {
 	*testing.T
-	at, replica [2]string // the directories
-	sources     [2]*dirsync.Source
-	stores      []*snapshot.Store
-	left        int // the steps until the node with the replicas crashes; negative means never
+	at, volumeCopy [2]string // the directories
+	sources        [2]*dirsync.Source
+	stores         []*snapshot.Store
+	left           int // the steps until the node with the copies crashes; negative means never
 }
 
 func newPair(t *testing.T) *pair {
 	p := &pair{T: t, left: -1}
 	for i := range p.at {
-		p.at[i], p.replica[i] = t.TempDir(), t.TempDir()
+		p.at[i], p.volumeCopy[i] = t.TempDir(), t.TempDir()
 	}
 	testkit.Must(t, p.open())
 	testkit.Must(t, p.connect())
@@ -49,11 +49,11 @@ func (p *pair) alive() error {
 	return nil
 }
 
-// open opens the replicas, as after a start of the node.
+// open opens the copies, as after a start of the node.
 func (p *pair) open() error {
 	p.Helper()
 	p.close()
-	for _, dir := range p.replica {
+	for _, dir := range p.volumeCopy {
 		root, err := os.OpenRoot(dir)
 		testkit.Must(p.T, err)
 		s, err := snapshot.Open(root, p.alive)
@@ -70,7 +70,7 @@ func (p *pair) close() {
 	p.stores = nil
 }
 
-// connect has the sources begin with what the replicas have.
+// connect has the sources begin with what the copies have.
 func (p *pair) connect() error {
 	for i, s := range p.stores {
 		has, err := s.SparseState()
@@ -85,7 +85,7 @@ func (p *pair) connect() error {
 	return nil
 }
 
-// send updates the replicas.
+// send updates the copies.
 func (p *pair) send(at time.Time) error {
 	for i, s := range p.stores {
 		if _, err := p.sources[i].Round(true, s.Add); err != nil {
@@ -100,11 +100,11 @@ func (p *pair) send(at time.Time) error {
 	return snapshot.CommitOrAbort(p.stores)
 }
 
-// contents returns what tasks would find after a promotion, and the snapshot time that the replicas report.
+// contents returns what tasks would find after a promotion, and the snapshot time that the copies report.
 func (p *pair) contents() (string, time.Time) {
 	p.Helper()
 	var roots []*os.Root
-	for _, dir := range p.replica {
+	for _, dir := range p.volumeCopy {
 		root, err := os.OpenRoot(dir)
 		testkit.Must(p.T, err)
 		defer root.Close()
@@ -118,14 +118,14 @@ func (p *pair) contents() (string, time.Time) {
 	out := ""
 	for i, s := range p.stores {
 		testkit.Must(p.T, s.BuildTree())
-		out += describe(p.T, filepath.Join(p.replica[i], snapshot.Tree))
+		out += describe(p.T, filepath.Join(p.volumeCopy[i], snapshot.Tree))
 	}
 	return out, at
 }
 
 var links = regexp.MustCompile(`links \d+, `)
 
-// describe returns a line for each path, with content and metadata except the number of links: a replica shares its files with earlier
+// describe returns a line for each path, with content and metadata except the number of links: a copy shares its files with earlier
 // snapshots.
 func describe(t *testing.T, root string) (out string) {
 	t.Helper()
@@ -136,7 +136,7 @@ func describe(t *testing.T, root string) (out string) {
 	return links.ReplaceAllString(out, "")
 }
 
-// TestKilled changes two volumes at random, and interrupts each update after a random number of steps. Whatever happens, both replicas
+// TestKilled changes two volumes at random, and interrupts each update after a random number of steps. Whatever happens, both copies
 // equal the same one of the snapshots that were sent: the last that was confirmed, or the one after it.
 func TestKilled(t *testing.T) {
 	t.Parallel()
@@ -193,20 +193,20 @@ func TestKilled(t *testing.T) {
 	}
 }
 
-// checkHistory restores each snapshot that the replicas list, and returns how many there are.
+// checkHistory restores each snapshot that the copies list, and returns how many there are.
 func (p *pair) checkHistory(states map[int64]string) (all []time.Time) {
 	p.Helper()
 	above, err := os.OpenRoot("/")
 	testkit.Must(p.T, err)
 	defer above.Close()
-	first, err := above.OpenRoot(p.replica[0][1:])
+	first, err := above.OpenRoot(p.volumeCopy[0][1:])
 	testkit.Must(p.T, err)
 	defer first.Close()
 	all, err = snapshot.List(first)
 	testkit.Must(p.T, err)
 	for _, at := range all {
 		got := ""
-		for _, dir := range p.replica {
+		for _, dir := range p.volumeCopy {
 			to := p.TempDir()
 			testkit.Must(p.T, snapshot.Clone(p.Context(), above, dir[1:], to[1:]))
 			root, err := os.OpenRoot(to)
@@ -226,7 +226,7 @@ func (p *pair) checkHistory(states map[int64]string) (all []time.Time) {
 	return all
 }
 
-// TestPast changes two volumes for ten days. Their replicas keep the snapshots that they should, with the contents of that time.
+// TestPast changes two volumes for ten days. Their copies keep the snapshots that they should, with the contents of that time.
 func TestPast(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

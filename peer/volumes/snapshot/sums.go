@@ -19,7 +19,7 @@ const (
 	maxFileSize    = 1 << 60 // the limit for a file's size, so that no offset overflows
 )
 
-// unknownSum is the checksum of a block whose true content the replica never had. No data match it.
+// unknownSum is the checksum of a block whose true content the copy never had. No data match it.
 const unknownSum = 0
 
 var (

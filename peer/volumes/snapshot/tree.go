@@ -12,11 +12,11 @@ import (
 // Tree is the name of the directory in which [Store.BuildTree] and [Store.View] build a plain tree.
 const Tree = dirsync.Dir
 
-// DetachedTree is the name of the tree in the replica's directory after [Store.Detach].
+// DetachedTree is the name of the tree in the copy's directory after [Store.Detach].
 const DetachedTree = "whole"
 
-// BuildTree builds the current snapshot as a plain directory tree, at [Tree] in the replica's directory. Its files are hard links to
-// those of the replica, and are not shared with any view. A tree from an earlier call is replaced. Damaged files are used as they are,
+// BuildTree builds the current snapshot as a plain directory tree, at [Tree] in the copy's directory. Its files are hard links to
+// those of the copy, and are not shared with any view. A tree from an earlier call is replaced. Damaged files are used as they are,
 // and missing ones are left out: see [Check].
 func (s *Store) BuildTree() error {
 	idx, err := openIndex(s.root, indexFile)
@@ -37,7 +37,7 @@ func (s *Store) BuildTree() error {
 	return s.linkTree(idx, s.root)
 }
 
-// linkTree builds the tree that idx describes at Tree in the directory dst, with hard links to the replica's files.
+// linkTree builds the tree that idx describes at Tree in the directory dst, with hard links to the copy's files.
 func (s *Store) linkTree(idx *index, dst *os.Root) error {
 	files, err := s.root.Open(filesDir)
 	if err != nil {
@@ -54,7 +54,7 @@ func (s *Store) linkTree(idx *index, dst *os.Root) error {
 // allPaths is the filter that accepts every path.
 func allPaths(string) bool { return true }
 
-// A createFileFunc creates the replica's file with this ID at the path name in a tree. If it returns fs.ErrNotExist, the
+// A createFileFunc creates the copy's file with this ID at the path name in a tree. If it returns fs.ErrNotExist, the
 // file is left out.
 type createFileFunc func(target *dirsync.Target, name string, id uint64) error
 
@@ -115,7 +115,7 @@ func (b *treeBuilder) add(name string, entry dirsync.Entry) error {
 	return b.target.Apply(setAttributes)
 }
 
-// create creates one entry. It returns false for a regular file that is missing from the replica.
+// create creates one entry. It returns false for a regular file that is missing from the copy.
 func (b *treeBuilder) create(name string, entry dirsync.Entry) (bool, error) {
 	if entry.ID == 0 { // not a regular file
 		return true, b.target.Apply(b.special.Create(name, entry))
@@ -137,8 +137,8 @@ func (b *treeBuilder) setDirAttributes() error {
 	return nil
 }
 
-// Detach renames the tree that BuildTree has built to [DetachedTree], and removes the replica's own links to the files. The snapshot time
-// stays readable, but the replica cannot be updated until [Store.Reattach]. Detach can be called again after an error.
+// Detach renames the tree that BuildTree has built to [DetachedTree], and removes the copy's own links to the files. The snapshot time
+// stays readable, but the copy cannot be updated until [Store.Reattach]. Detach can be called again after an error.
 func (s *Store) Detach() error {
 	if !s.Detached() {
 		if err := s.runSteps(func() error { return dirsync.SyncFS(s.root) }, s.rename(Tree, DetachedTree)); err != nil {
@@ -154,14 +154,14 @@ func (s *Store) Detached() bool {
 	return err == nil
 }
 
-// IsDetachedOrLost reports whether the replica in root has been detached or has lost its files, so that it can no longer be updated or read.
+// IsDetachedOrLost reports whether the copy in root has been detached or has lost its files, so that it can no longer be updated or read.
 func IsDetachedOrLost(root *os.Root) bool {
 	detached, _ := exists(root, DetachedTree)
 	filesLost := isMissing(root, filesDir)
 	return detached || filesLost
 }
 
-// WasComplete reports whether a replica without a snapshot may have had one before it lost its index.
+// WasComplete reports whether a copy without a snapshot may have had one before it lost its index.
 func WasComplete(root *os.Root) bool {
 	return !isMissing(root, damagedIndexFile) || !isMissing(root, historyDir)
 }

@@ -36,7 +36,7 @@ type fileUndo struct {
 	digest        digest
 }
 
-// archivePath returns the path of the archived file, within the replica's directory.
+// archivePath returns the path of the archived file, within the copy's directory.
 func (u fileUndo) archivePath(id uint64) string {
 	return path.Join(archiveDirOf(u.archivedAt), formatID(id))
 }

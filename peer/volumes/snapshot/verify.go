@@ -12,7 +12,7 @@ import (
 
 const verifiedFile = "verified"
 
-// LastVerified returns when Verify last read the replica to its end, by this node's clock, or the zero time.
+// LastVerified returns when Verify last read the copy to its end, by this node's clock, or the zero time.
 func LastVerified(root *os.Root) (at time.Time) {
 	if readJSON(root, verifiedFile, &at) != nil {
 		return time.Time{}
@@ -20,12 +20,12 @@ func LastVerified(root *os.Root) (at time.Time) {
 	return at
 }
 
-// Verify reads a replica and its history against their checksums, and returns the sorted paths of the damaged files. It writes damage
-// notes as it goes: the Store that updates the replica then fails with ErrDamaged, and [Store.SparseState] makes the primary resend the
+// Verify reads a copy and its history against their checksums, and returns the sorted paths of the damaged files. It writes damage
+// notes as it goes: the Store that updates the copy then fails with ErrDamaged, and [Store.SparseState] makes the primary resend the
 // blocks. [List] leaves out snapshots whose undo records are damaged. Files without checksums are only tested for I/O errors.
 //
-// The replica may be updated meanwhile. progress, unless nil, is called after each MiB and each file. It may block, and its error ends
-// Verify. The error is ErrIncomplete if the replica is not complete, and ErrDamaged if its index cannot be read.
+// The copy may be updated meanwhile. progress, unless nil, is called after each MiB and each file. It may block, and its error ends
+// Verify. The error is ErrIncomplete if the copy is not complete, and ErrDamaged if its index cannot be read.
 func Verify(ctx context.Context, root *os.Root, progress func(read, size int64) error) (damaged []string, err error) {
 	v := newVerifier(ctx, root, progress)
 	defer v.close()
@@ -85,7 +85,7 @@ func newVerifier(ctx context.Context, root *os.Root, progress func(read, size in
 	return v
 }
 
-// run makes a quick check of the replica, and then verifies all its files and undo records.
+// run makes a quick check of the copy, and then verifies all its files and undo records.
 func (v *verifier) run() error {
 	if IsDetachedOrLost(v.root) {
 		return ErrIncomplete
@@ -152,7 +152,7 @@ func (v *verifier) recordDamage(bad damage) error {
 	if len(bad) == 0 {
 		return nil
 	}
-	if IsDetachedOrLost(v.root) { // the replica was promoted or removed meanwhile
+	if IsDetachedOrLost(v.root) { // the copy was promoted or removed meanwhile
 		return ErrIncomplete
 	}
 	v.found.join(bad)

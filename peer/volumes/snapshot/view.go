@@ -7,11 +7,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
 )
 
-// ErrIncomplete is returned for a replica that has no snapshot to read: its initial sync has not finished, or it has been promoted.
+// ErrIncomplete is returned for a copy that has no snapshot to read: its initial sync has not finished, or it has been promoted.
 var ErrIncomplete = errors.New("the copy is incomplete")
 
-// View builds the current snapshot as a read-only tree, at [Tree] in the directory dst. Its files are hard links to those of the replica,
-// so it takes no space at first. It stays unchanged when the replica is updated or removed. Nobody may change the replica during the
+// View builds the current snapshot as a read-only tree, at [Tree] in the directory dst. Its files are hard links to those of the copy,
+// so it takes no space at first. It stays unchanged when the copy is updated or removed. Nobody may change the copy during the
 // call, and nobody may ever write to the view.
 //
 // If [Check] would find damaged files, the error is an ErrDamaged that names them.
@@ -29,17 +29,17 @@ func (s *Store) View(dst *os.Root) error {
 		return ErrIncomplete
 	}
 
-	replica := observer{root: s.root}
-	defer replica.close()
-	damaged, err := replica.quickCheck()
+	volumeCopy := observer{root: s.root}
+	defer volumeCopy.close()
+	damaged, err := volumeCopy.quickCheck()
 	if err != nil {
 		return err
 	}
 	if len(damaged) > 0 {
-		return damageError(replica.index, damaged)
+		return damageError(volumeCopy.index, damaged)
 	}
 
-	err = replica.index.eachName(func(_ string, entry dirsync.Entry) error {
+	err = volumeCopy.index.eachName(func(_ string, entry dirsync.Entry) error {
 		if err := s.checkAborted(); err != nil {
 			return err
 		}
@@ -48,7 +48,7 @@ func (s *Store) View(dst *os.Root) error {
 	if err != nil {
 		return err
 	}
-	return s.linkTree(replica.index, dst)
+	return s.linkTree(volumeCopy.index, dst)
 }
 
 // unshareIfDifferent replaces a hard-linked file with a private copy if its attributes differ from want. Otherwise,

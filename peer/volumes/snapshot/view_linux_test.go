@@ -16,7 +16,7 @@ import (
 // views has what views had when they were made, by their directories.
 type views map[[2]string]string
 
-// add makes views of both replicas, which should show want.
+// add makes views of both copies, which should show want.
 func (v *views) add(t *testing.T, p *pair, want string) {
 	t.Helper()
 	var at [2]string
@@ -42,7 +42,7 @@ func (v views) check(t *testing.T) {
 	}
 }
 
-// TestViewStandsStill has views of many snapshots at once. In the end the replicas are promoted, and tasks write to the volumes.
+// TestViewStandsStill has views of many snapshots at once. In the end the copies are promoted, and tasks write to the volumes.
 func TestViewStandsStill(t *testing.T) {
 	t.Parallel()
 	p, rng := newPair(t), rand.New(rand.NewPCG(1, 2))
@@ -64,7 +64,7 @@ func TestViewStandsStill(t *testing.T) {
 	for i, s := range p.stores {
 		testkit.Must(t, errors.Join(s.BuildTree(), s.Detach()))
 		for range 200 {
-			dirtest.Mutate(filepath.Join(p.replica[i], snapshot.DetachedTree), rng)
+			dirtest.Mutate(filepath.Join(p.volumeCopy[i], snapshot.DetachedTree), rng)
 		}
 	}
 	seen.check(t)

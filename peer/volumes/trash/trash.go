@@ -45,8 +45,8 @@ import (
 
 // The parts of an entry. Its directory is laid out like the [paths.Parent] of a volume.
 const (
-	Data    = "_data"
-	Replica = paths.ReplicaDir
+	Data = "_data"
+	Copy = paths.CopyDir
 )
 
 // erasingSuffix ends the name of an entry's directory while that is being erased.
@@ -105,7 +105,7 @@ func (e Entry) Has(part string) bool { return mayExist(e.Path(part)) }
 // isEmpty reports whether the entry has nothing that a user could restore.
 func (e Entry) isEmpty() bool {
 	hasData := !e.isStaging() && e.Has(Data)
-	return !hasData && !e.Has(Replica) && e.RestoringAs == ""
+	return !hasData && !e.Has(Copy) && e.RestoringAs == ""
 }
 
 func mayExist(path string) bool {

@@ -85,9 +85,9 @@ func TestAlertOfBrokenLink(t *testing.T) {
 	user.Awaits(ctx)
 }
 
-// TestAlertsOfVersionsAndTwin has a node of the latest release. In place of waiting for a day, it moves back the
+// TestAlertsOfVersionsAndClone has a node of the latest release. In place of waiting for a day, it moves back the
 // time that one node has stored.
-func TestAlertsOfVersionsAndTwin(t *testing.T) {
+func TestAlertsOfVersionsAndClone(t *testing.T) {
 	rig.ParallelLong(t)
 	released := releasetest.Latest.Binary(t)
 	var upgraded atomic.Bool
@@ -120,11 +120,11 @@ func TestAlertsOfVersionsAndTwin(t *testing.T) {
 	defer claim.Close()
 	binary, err := rig.OrchBinary()
 	must(t, err)
-	twin := exec.Command(binary, "start", "--data-dir", copied, "--ports", strconv.Itoa(base), "--bind", "127.0.0.1",
+	clone := exec.Command(binary, "start", "--data-dir", copied, "--ports", strconv.Itoa(base), "--bind", "127.0.0.1",
 		"--advertise", "127.0.0.1", "--drivers", "process", "--profile", "fast")
-	start(t, twin)
+	start(t, clone)
 	at := fmt.Sprint("127.0.0.1:", base+1)
 	rig.Says(t, "the command", user.Follows(ctx, api.AlertNodeTwin, 0, "node n2", at), "the host at "+at, "stop its agent")
-	must(t, twin.Process.Signal(os.Interrupt))
+	must(t, clone.Process.Signal(os.Interrupt))
 	user.Awaits(ctx)
 }

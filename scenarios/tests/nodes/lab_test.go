@@ -148,7 +148,7 @@ func TestLabEndsWhatIsItsOwn(t *testing.T) {
 	l, err := lab.NewLab(lab.Config{Binary: "/bin/sh", Dir: filepath.Join(t.TempDir(), "lab")})
 	must(t, err)
 	own := lookAlike(t, filepath.Join(l.Dir(), "n1/data/tasks/web.1.0.1"))
-	twin := lookAlike(t, filepath.Join(l.Dir(), "n2/data/tasks/web.1.0.1"))
+	clone := lookAlike(t, filepath.Join(l.Dir(), "n2/data/tasks/web.1.0.1"))
 	foreign := lookAlike(t, l.Dir()+"-other/n1/data/tasks/web.1.0.1")
 
 	err = lab.Eventually(rig.Deadline(t, rig.Patience), "all processes are seen", func() error {
@@ -165,14 +165,14 @@ func TestLabEndsWhatIsItsOwn(t *testing.T) {
 		t.Errorf("Copies = %v, %v, want one of web.0 of each node", got, err)
 	}
 	for _, p := range procs {
-		if p.Node != "id" || p.Epoch != 7 || (p.Group != own.pid && p.Group != twin.pid) || p.Started == "" {
-			t.Errorf("Procs has %+v, want node id, epoch 7 and the group %d or %d", p, own.pid, twin.pid)
+		if p.Node != "id" || p.Epoch != 7 || (p.Group != own.pid && p.Group != clone.pid) || p.Started == "" {
+			t.Errorf("Procs has %+v, want node id, epoch 7 and the group %d or %d", p, own.pid, clone.pid)
 		}
 	}
 	if err := l.Close(); err != nil {
 		t.Fatalf("Close = %v", err)
 	}
-	wasEnded(t, l, foreign, own, twin)
+	wasEnded(t, l, foreign, own, clone)
 	if procs, err := l.Procs(); err != nil || len(procs) != 0 {
 		t.Errorf("after Close, Procs = %v, %v, want none", procs, err)
 	}

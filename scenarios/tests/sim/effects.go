@@ -119,26 +119,26 @@ func (w *worker) doVolumes(e effect.Effect, done func(error)) {
 		done(nil)
 	case *effect.MigrateVolumes:
 		w.migrateVolumes(e, done)
-	case *effect.UpdateReplicas:
-		w.updateReplicas(e, done)
+	case *effect.UpdateCopies:
+		w.updateCopies(e, done)
 	case *effect.ReadSnapshotTime:
 		w.readSnapshotTime(e, done)
 	case *effect.RequestLeases:
 		w.requestLeases(e, done)
 	case action.Lease:
 		w.lease(e, done)
-	case *effect.AskReplicas:
-		w.askReplicas(e, done)
+	case *effect.AskCopies:
+		w.askCopies(e, done)
 	case *effect.DemoteVolumes:
 		w.demote(e, done)
-	case effect.VerifyReplicas, effect.PrepareFailover, effect.AbandonFailover:
-		// simulated replicas have no checksums and no earlier snapshots
+	case effect.VerifyCopies, effect.PrepareFailover, effect.AbandonFailover:
+		// simulated copies have no checksums and no earlier snapshots
 		done(nil)
 	case *effect.InspectVolumes:
 		e.Lost = engine.lostVolumes(slices.Clone(e.Volumes))
 		done(nil)
-	case *effect.PromoteReplicas:
-		w.promoteReplicas(e, done)
+	case *effect.PromoteCopies:
+		w.promoteCopies(e, done)
 	case effect.DeleteVolume:
 		w.whenUp(func() { done(engine.deleteVolume(e)) })
 	default:

@@ -13,14 +13,14 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// jobFailover is a database whose volume has replicas on other hosts. One of them is promoted if the primary is lost.
+// jobFailover is a database whose volume has copies on other hosts. One of them is promoted if the primary is lost.
 const jobFailover = "ledger"
 
-// failover is how long the others wait for the primary of jobFailover before they promote a replica.
+// failover is how long the others wait for the primary of jobFailover before they promote a copy.
 const failover = 20 * time.Second
 
-// failoverSpec gives j the volume and the failover of jobFailover. The job gets one task, and j.Replicas becomes its number of volume
-// replicas.
+// failoverSpec gives j the volume and the failover of jobFailover. The job gets one task, and j.Copies becomes its number of volume
+// copies.
 func failoverSpec(j *api.Job) {
 	j.Volumes = []api.Volume{{Type: "volume", Source: jobFailover, Target: "/data"}}
 	j.Copies = j.Replicas
@@ -38,11 +38,11 @@ func (w *worker) requestLeases(e *effect.RequestLeases, done func(error)) {
 	}, done)
 }
 
-// askReplicas asks nodes, which may include this one, for the snapshot times of their replicas.
-func (w *worker) askReplicas(e *effect.AskReplicas, done func(error)) {
-	e.Found = map[api.NodeID]effect.ReplicaState{}
+// askCopies asks nodes, which may include this one, for the snapshot times of their copies.
+func (w *worker) askCopies(e *effect.AskCopies, done func(error)) {
+	e.Found = map[api.NodeID]effect.CopyState{}
 	w.askEach(e.At, func(id api.NodeID, dst *agent, answer func(func())) {
-		found := effect.ReplicaState{SnapshotTime: dst.host.engine.snapshotTime(e.Volumes),
+		found := effect.CopyState{SnapshotTime: dst.host.engine.snapshotTime(e.Volumes),
 			HasCapacity: dst.core.Volumes.CanRunTasks(e.Volumes, dst.now()), Promoting: dst.core.Volumes.Promoting(e.Volumes, dst.now())}
 		answer(func() { e.Found[id] = found })
 	}, done)
@@ -73,12 +73,12 @@ func (w *worker) askEach(ids []api.NodeID, serve func(api.NodeID, *agent, func(f
 	}
 }
 
-// snapshotTime returns the snapshot time of the replicas of volumes. It returns the zero time if one of them is no complete replica, or
+// snapshotTime returns the snapshot time of the copies of volumes. It returns the zero time if one of them is no complete copy, or
 // if the engine is down.
 func (e *engine) snapshotTime(names []string) (at time.Time) {
 	for _, name := range names {
 		v := e.volumes[name]
-		if !v.replica && !(v.left && v.snapshotTime > 0) || e.down { // a promoted replica counts until a task has written to it
+		if !v.isCopy && !(v.left && v.snapshotTime > 0) || e.down { // a promoted copy counts until a task has written to it
 			return time.Time{}
 		}
 		at = epoch.Add(v.snapshotTime)
@@ -86,9 +86,9 @@ func (e *engine) snapshotTime(names []string) (at time.Time) {
 	return at
 }
 
-// promoteReplicas promotes the replicas on this host to primaries, which takes up to two seconds.
-func (w *worker) promoteReplicas(e *effect.PromoteReplicas, done func(error)) {
-	// The node accepts no update from now on, so a primary that returns can make other replicas newer. The second vote then fails.
+// promoteCopies promotes the copies on this host to primaries, which takes up to two seconds.
+func (w *worker) promoteCopies(e *effect.PromoteCopies, done func(error)) {
+	// The node accepts no update from now on, so a primary that returns can make other copies newer. The second vote then fails.
 	engine := &w.host.engine
 	if !engine.snapshotTime(e.Volumes).IsZero() {
 		for _, name := range e.Volumes {
@@ -107,22 +107,22 @@ func (w *worker) promoteReplicas(e *effect.PromoteReplicas, done func(error)) {
 	})
 }
 
-// promote turns the replicas on a host into volumes that tasks may use.
+// promote turns the copies on a host into volumes that tasks may use.
 func (s *Sim) promote(h *host, names []string) {
 	for _, name := range names {
 		s.noteDiverged(name)
 		v := h.engine.volumes[name]
-		v.replica, v.left = false, true
+		v.isCopy, v.left = false, true
 		h.engine.volumes[name] = v
 		s.note("take", h.name, name)
 	}
 }
 
-// checkNewest checks, when h begins to promote its replica, that no other host has a newer one while a majority of hosts reaches both.
+// checkNewest checks, when h begins to promote its copy, that no other host has a newer one while a majority of hosts reaches both.
 func (s *Sim) checkNewest(h *host, name string) {
 	for _, o := range s.hosts {
 		v := o.engine.volumes[name]
-		newer := v.replica && v.snapshotTime > h.engine.volumes[name].snapshotTime
+		newer := v.isCopy && v.snapshotTime > h.engine.volumes[name].snapshotTime
 		if o == h || !o.awake() || o.engine.down || !newer {
 			continue
 		}
@@ -142,7 +142,7 @@ func (s *Sim) checkNewest(h *host, name string) {
 // noteDiverged notes what the old primary of a volume has written after its last snapshot. Those diverged data must not be lost.
 func (s *Sim) noteDiverged(name string) {
 	for _, h := range s.hosts {
-		if v, ok := h.engine.volumes[name]; ok && !v.replica && !v.left && s.diverged[v.data] == nil {
+		if v, ok := h.engine.volumes[name]; ok && !v.isCopy && !v.left && s.diverged[v.data] == nil {
 			s.madeVolumes++
 			v.data = s.madeVolumes
 			h.engine.volumes[name], s.diverged[v.data] = v, h
@@ -160,7 +160,7 @@ func (s *Sim) divergedLost() string {
 	return ""
 }
 
-// demote turns the volumes of an old primary into replicas. Their diverged data go to volumes with other names.
+// demote turns the volumes of an old primary into copies. Their diverged data go to volumes with other names.
 func (w *worker) demote(e *effect.DemoteVolumes, done func(error)) {
 	w.whenUp(func() {
 		volumes := w.host.engine.volumes
@@ -169,13 +169,13 @@ func (w *worker) demote(e *effect.DemoteVolumes, done func(error)) {
 			if !ok {
 				continue
 			}
-			if !v.left && !v.replica {
+			if !v.left && !v.isCopy {
 				volumes[fmt.Sprint(name, ".", v.data)] = v
 				v.data = 0
 			}
-			v.replica = true
+			v.isCopy = true
 			v.left = false
-			v.snapshotTime = time.Millisecond // no other replica is older
+			v.snapshotTime = time.Millisecond // no other copy is older
 			volumes[name] = v
 			e.Demoted = append(e.Demoted, name)
 		}
@@ -183,7 +183,7 @@ func (w *worker) demote(e *effect.DemoteVolumes, done func(error)) {
 	})
 }
 
-// checkFailoverStart checks, when a task of jobFailover starts, that no other one runs and that its volume is no replica.
+// checkFailoverStart checks, when a task of jobFailover starts, that no other one runs and that its volume is no copy.
 func (s *Sim) checkFailoverStart(h *host, c *runtime.Container) {
 	for _, o := range s.hosts {
 		for _, other := range o.engine.containers {
@@ -193,7 +193,7 @@ func (s *Sim) checkFailoverStart(h *host, c *runtime.Container) {
 		}
 	}
 	v := h.engine.volumes[jobFailover]
-	if v.replica {
+	if v.isCopy {
 		s.violate("copy", "%s starts %s on a copy", h.name, c.Labels.Task())
 	}
 	v.left = false

@@ -36,18 +36,18 @@ func (w *worker) migrateVolumes(e *effect.MigrateVolumes, done func(error)) {
 			for _, name := range sortedKeys(e.Volumes) {
 				to := &dst.host.engine
 				v, ok := to.volumes[name]
-				if ok && !v.left && !v.replica {
+				if ok && !v.left && !v.isCopy {
 					there = append(there, name)
 					continue
 				}
 				if !ok {
 					v = volume{incarnation: e.Volumes[name], left: true} // empty
-					if incarnation, takes := dst.core.Volumes.AcceptsReplica(name, w.id, dst.now()); takes && e.HasReplicas {
+					if incarnation, takes := dst.core.Volumes.AcceptsCopy(name, w.id, dst.now()); takes && e.HasCopies {
 						v.incarnation = incarnation
 					}
 				}
 				if e.Last {
-					v.data, v.replica = from.dataToSend(name), false
+					v.data, v.isCopy = from.dataToSend(name), false
 				}
 				to.volumes[name], made[name] = v, v.incarnation
 			}

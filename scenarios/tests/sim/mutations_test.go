@@ -50,8 +50,8 @@ var mutations = []mutation{
 	{
 		name:      "any copy is promoted",
 		file:      "volumes/failover.go",
-		old:       "own := effect.ReplicaState{",
-		new:       "return nil; own := effect.ReplicaState{",
+		old:       "own := effect.CopyState{",
+		new:       "return nil; own := effect.CopyState{",
 		script:    "failover-to-newest-copy",
 		violation: "older",
 	},

@@ -6,7 +6,7 @@ import (
 )
 
 // This script migrates the volume of jobFailover, and cuts its new primary off at about the time when the task starts there. Then a user
-// moves the task to a replica on the third host.
+// moves the task to a copy on the third host.
 var _ = register(Script{
 	Name: "cut-off-after-move",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {

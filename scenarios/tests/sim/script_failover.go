@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// This script runs a database whose volume has replicas, and then loses or cuts off its primary, while others fail, leave, join or are
+// This script runs a database whose volume has copies, and then loses or cuts off its primary, while others fail, leave, join or are
 // slow.
 var _ = register(Script{
 	Name: "failover",
@@ -14,12 +14,12 @@ var _ = register(Script{
 		p.noise = noise{lost: []float64{0, 0.02}[rng.IntN(2)]}
 		p.promises = promises{noCrashes: true}
 		p.Nodes = 3 + rng.IntN(3)
-		replicas := 2
+		copies := 2
 		menu := strings.Fields("isolate cut oneway kill crash pause mute upgrade lag")
 		if rng.IntN(2) == 0 {
-			replicas, menu = 1, append(menu, "leave")
+			copies, menu = 1, append(menu, "leave")
 		}
-		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobFailover, replicas)
+		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobFailover, copies)
 		at += 8 * time.Second
 		for range 1 + rng.IntN(2) {
 			away := time.Duration(rng.Int64N(int64(min(40*time.Second, chaosEnds-time.Second-at))))

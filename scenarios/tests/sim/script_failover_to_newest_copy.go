@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// This script cuts off one host for a while, so that its replica is stale if it has one, and then crashes the primary of jobFailover. The
-// newest replica has to be promoted.
+// This script cuts off one host for a while, so that its copy is stale if it has one, and then crashes the primary of jobFailover. The
+// newest copy has to be promoted.
 var _ = register(Script{
 	Name: "failover-to-newest-copy",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {

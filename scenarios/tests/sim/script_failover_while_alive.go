@@ -7,7 +7,7 @@ import (
 
 // This script has all others take the primary of jobFailover for dead, although it works, or divides the cluster into two halves. Or it
 // cuts the primary off from one voter for long, and then from the other one, which restarts at that moment and so forgets its grants.
-// As long as the primary still writes, no replica may be promoted.
+// As long as the primary still writes, no copy may be promoted.
 var _ = register(Script{
 	Name: "failover-while-alive",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {

@@ -6,7 +6,7 @@ import (
 )
 
 // This script cuts off the primary of jobFailover together with hosts that are new to the cluster. They are the majority of hosts, but
-// the others, which do not know of the new ones, promote a replica. There must never be two writers.
+// the others, which do not know of the new ones, promote a copy. There must never be two writers.
 var _ = register(Script{
 	Name: "failover-with-new-members",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// This script cuts off the primary of jobFailover, and a user moves the task to a replica while it still runs on the primary.
+// This script cuts off the primary of jobFailover, and a user moves the task to a copy while it still runs on the primary.
 var _ = register(Script{
 	Name: "move-to-copy-while-running",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {

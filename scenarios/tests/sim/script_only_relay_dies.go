@@ -6,7 +6,7 @@ import (
 )
 
 // This script kills or cuts off the only server, which divides the homes. Each may run the tasks of the others until the server is back,
-// but a volume with replicas never has two primaries that write.
+// but a volume with copies never has two primaries that write.
 var _ = register(Script{
 	Name: "only-relay-dies",
 	write: func(p *Plan, rng *rand.Rand, _ time.Duration) {

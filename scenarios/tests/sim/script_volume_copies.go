@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// This script runs a task whose volume has replicas, while nodes fail, drain or are cut off, and the job wants more or fewer replicas.
-// In the end, the volume may be removed. Then no replica may be left.
+// This script runs a task whose volume has copies, while nodes fail, drain or are cut off, and the job wants more or fewer copies.
+// In the end, the volume may be removed. Then no copy may be left.
 var _ = register(Script{
 	Name: "volume-copies",
 	write: func(p *Plan, rng *rand.Rand, at time.Duration) {
@@ -15,7 +15,7 @@ var _ = register(Script{
 		p.Nodes = 3 + rng.IntN(3)
 		p.addWrite(at, rng.IntN(p.Nodes), "submit", jobReplicated, 1)
 		if rng.IntN(4) == 0 {
-			fewerReplicas(p, rng, at)
+			fewerCopies(p, rng, at)
 			return
 		}
 		for at += 12 * time.Second; at < chaosEnds-15*time.Second; at += 12 * time.Second {

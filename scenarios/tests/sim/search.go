@@ -48,7 +48,7 @@ func (a *agent) findVolumes(names []string) (finds []policy.Find) {
 		}
 
 		local := volumes.LocalVolume{Name: name, Record: a.core.Volumes.OwnRecord(name)}
-		find := policy.Find{FoundVolume: bidding.FoundVolume{Volume: name, Replica: v.replica}, Incarnation: v.incarnation}
+		find := policy.Find{FoundVolume: bidding.FoundVolume{Volume: name, Copy: v.isCopy}, Incarnation: v.incarnation}
 		if candidate, ok := local.Candidate(find); ok {
 			finds = append(finds, candidate)
 		}

@@ -28,8 +28,8 @@ type volume struct {
 	data        int
 	left        bool // no task has changed it since it was copied from another host, or to one
 
-	replica      bool          // it is a replica that its primary keeps current, and no task may use it
-	snapshotTime time.Duration // the snapshot time of the replica
+	isCopy       bool          // it is a copy that its primary keeps current, and no task may use it
+	snapshotTime time.Duration // the snapshot time of the copy
 }
 
 // id returns the id of the engine.
@@ -81,8 +81,8 @@ func (e *engine) deleteVolume(d effect.DeleteVolume) error {
 		return errors.New("volume " + d.Name + " is in use")
 	}
 	if e.volumes[d.Name].incarnation == d.Incarnation {
-		if e.volumes[d.Name].replica {
-			e.host.sim.checkReplicaDeletion(e.host, d.Name)
+		if e.volumes[d.Name].isCopy {
+			e.host.sim.checkCopyDeletion(e.host, d.Name)
 		}
 		delete(e.volumes, d.Name)
 	}
@@ -127,7 +127,7 @@ func (s *Sim) isMounted(name string) bool {
 func (s *Sim) checkVolumes(h *host, c *runtime.Container, names []string) {
 	for _, name := range names {
 		data := h.engine.volumes[name].data
-		if h.engine.volumes[name].replica {
+		if h.engine.volumes[name].isCopy {
 			s.violate("copy", "%s starts %s on a copy of %s", h.name, c.Labels.Task(), name)
 		}
 		if old := s.abandoned[name]; data <= old.made && data != old.last {

@@ -24,7 +24,7 @@ func (s *Sim) move(at *host, st Step) {
 	taken := volumes.Promoted{SnapshotTimes: map[string]time.Time{}}
 	if st.N >= 0 {
 		to = api.Node{ID: s.hosts[st.N].id, Name: s.hosts[st.N].name}
-		if c := a.core.World(a.now()).ReplicasOf(k); c != nil && slices.Contains(c.Nodes, to.ID) {
+		if c := a.core.World(a.now()).CopiesOf(k); c != nil && slices.Contains(c.Nodes, to.ID) {
 			if c.Primary != "" {
 				s.migrateTo(at, st)
 				return
@@ -35,7 +35,7 @@ func (s *Sim) move(at *host, st Step) {
 			s.promote(s.hosts[st.N], c.Volumes)
 		}
 	}
-	recs, err := a.core.Volumes.MoveToReplica(k, to, taken, a.now())
+	recs, err := a.core.Volumes.MoveToCopy(k, to, taken, a.now())
 	if err != nil {
 		i := slices.IndexFunc(s.hosts, func(h *host) bool {
 			return h.agent != nil && len(h.engine.lostVolumes(slices.Clone(names))) == len(names)

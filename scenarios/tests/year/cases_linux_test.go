@@ -41,8 +41,8 @@ func (c *cluster) wantEvent(t api.EventType, on *machine) {
 	})
 }
 
-// wantReplica ends the test unless the replica on m shows these files.
-func (c *cluster) wantReplica(m *machine, want files) {
+// wantCopy ends the test unless the copy on m shows these files.
+func (c *cluster) wantCopy(m *machine, want files) {
 	c.t.Helper()
 	c.check()
 	if got := c.model.seen[place{on: m, name: volume}].latest(); !maps.Equal(got, want) {
@@ -50,7 +50,7 @@ func (c *cluster) wantReplica(m *machine, want files) {
 	}
 }
 
-// wantMoment ends the test unless the replica on m can bring back these files.
+// wantMoment ends the test unless the copy on m can bring back these files.
 func (c *cluster) wantMoment(m *machine, want files) {
 	c.t.Helper()
 	c.check()
@@ -60,11 +60,11 @@ func (c *cluster) wantMoment(m *machine, want files) {
 	}
 }
 
-// writeAndReplicate has the task write, waits until the replicas have that, and returns all its files.
+// writeAndReplicate has the task write, waits until the copies have that, and returns all its files.
 func (c *cluster) writeAndReplicate() files {
 	c.t.Helper()
 	c.write()
-	c.awaitReplicas()
+	c.awaitCopies()
 	c.check()
 	return c.filesOn(c.writer(), volume)
 }
@@ -162,7 +162,7 @@ func TestJobThatHasNotRunStopsNoCopies(t *testing.T) {
 				}
 				c.wantFiles(want)
 				c.bringBack(old)
-				c.awaitReplicas()
+				c.awaitCopies()
 				c.wantFiles(want)
 			})
 		})
@@ -179,7 +179,7 @@ func TestHomeWithoutItsDiskWaits(t *testing.T) {
 			c.fail("the task runs on %v with the reason %q, want it to wait for %s", c.writers(), got, c.mountPoint())
 		}
 		for _, m := range holders {
-			c.wantReplica(m, want)
+			c.wantCopy(m, want)
 		}
 		primary.findDisk()
 		c.bringBack(primary)
@@ -188,7 +188,7 @@ func TestHomeWithoutItsDiskWaits(t *testing.T) {
 	})
 }
 
-// spoil damages files of the replica on m.
+// spoil damages files of the copy on m.
 func (c *cluster) spoil(m *machine, prefix string, how func(string) string) {
 	c.t.Helper()
 	if !m.damage(prefix, how) {
@@ -259,7 +259,7 @@ func TestRemovingTheVolumeOfOneNodeKeepsTheCopies(t *testing.T) {
 			c.fail("the volume is listed on %v, want %v", got, holders)
 		}
 		for _, m := range holders {
-			c.wantReplica(m, want)
+			c.wantCopy(m, want)
 		}
 	})
 }
@@ -268,7 +268,7 @@ func TestOldHomeIsACopyAsSoonAsItIsBack(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
 		want, old, next := c.writeAndReplicate(), c.primary(), c.holders()[0]
 		third := c.spare()
-		c.must(c.orch("node drain %s", third)) // it votes, but gets no replica
+		c.must(c.orch("node drain %s", third)) // it votes, but gets no copy
 		old.crash()
 		c.awaitTaskOn(next)
 		old.boot()
@@ -352,7 +352,7 @@ func TestCopiesDoNotFollowAHomeThatWasSetBack(t *testing.T) {
 				c.bringBack(primary)
 				c.wantAdvice("move db.0 "+holder.Name, "move db.0 "+primary.Name)
 				c.pass(3 * copyEvery)
-				c.wantReplica(holder, newer)
+				c.wantCopy(holder, newer)
 				if got := c.writer(); got != nil {
 					c.fail("the task runs on %s, want it to wait for a choice", got)
 				}
@@ -394,7 +394,7 @@ func TestRunningAgainWithoutCopiesKeepsThem(t *testing.T) {
 		c.must(c.run(0))
 		c.wantFiles(late)
 		c.pass(15 * time.Minute)
-		c.wantReplica(holder, late)
+		c.wantCopy(holder, late)
 		c.wantMoment(holder, early)
 	})
 }
@@ -467,7 +467,7 @@ func TestMoveSaysThatNoCopyOfALostVolumeIsWhole(t *testing.T) {
 	})
 }
 
-// The old primary has become a replica, and its new primary is lost before it has sent anything to that.
+// The old primary has become a copy, and its new primary is lost before it has sent anything to that.
 func TestOldHomeFollowsALaterDecision(t *testing.T) {
 	inCluster(t, setup{machines: 2, copies: 1}, func(c *cluster) {
 		before, old, next := c.writeAndReplicate(), c.primary(), c.holders()[0]
@@ -495,11 +495,11 @@ func TestJobWithAVolumeElsewhereStopsNoCopies(t *testing.T) {
 		c.awaitTaskOn(next)
 		c.must(c.orch("update db --copies 1"))
 		c.write()
-		c.awaitReplicas()
+		c.awaitCopies()
 	})
 }
 
-// The volume beside a replica is empty.
+// The volume beside a copy is empty.
 func TestHomeThatIsSetBackToItsTimeAsACopyDoesNotStartEmpty(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 2}, func(c *cluster) {
 		c.writeAndReplicate()

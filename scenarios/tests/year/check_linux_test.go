@@ -42,7 +42,7 @@ func (c *cluster) started(on *machine, dir string, readOnly bool) {
 			c.t.Error(err)
 		}
 	}
-	for _, s := range m.spoilt { // only replicas have checksums, so this is to orch as if the task had written the damage
+	for _, s := range m.spoilt { // only copies have checksums, so this is to orch as if the task had written the damage
 		if maps.Equal(s[1], has) {
 			m.forget(s[0].without(has))
 		}
@@ -92,7 +92,7 @@ func (c *cluster) look() (now map[place]holding, faults []string) {
 	now = map[place]holding{}
 	for _, v := range all {
 		p := place{on: c.named(v.NodeName), name: volume}
-		h := c.model.seen[p] // a replica that is out of reach stays as it was
+		h := c.model.seen[p] // a copy that is out of reach stays as it was
 		if p.on.reachable() {
 			var wrong []string
 			h.moments, wrong = c.readMoments(p, v)
@@ -120,15 +120,15 @@ func (c *cluster) look() (now map[place]holding, faults []string) {
 	return now, faults
 }
 
-// becameCopyUnseen reports whether a machine has gone away after it made a replica of its old volume, and before it could say so. Nobody
-// can read that replica until it is back.
+// becameCopyUnseen reports whether a machine has gone away after it made a copy of its old volume, and before it could say so. Nobody
+// can read that copy until it is back.
 func (c *cluster) becameCopyUnseen(v api.VolumeCopy) bool {
 	m := c.named(v.NodeName)
 	return !m.reachable() && !v.Used && !v.Copy && len(c.filesOn(m, volume)) == 0 &&
 		slices.ContainsFunc(m.parts(), func(dir string) bool { return strings.HasSuffix(dir, "orch-copy") })
 }
 
-// noteDropped tells the model of replicas that have gone since a user has asked for fewer.
+// noteDropped tells the model of copies that have gone since a user has asked for fewer.
 func (c *cluster) noteDropped(listed []api.VolumeCopy) {
 	if !c.model.fewer {
 		return
@@ -149,8 +149,8 @@ func (c *cluster) noteDropped(listed []api.VolumeCopy) {
 // recent is how long a history keeps all moments.
 const recent = time.Hour
 
-// forgotten lists the moments that a replica has given up too early. A later moment with the same files stands for an earlier one.
-// Moments up to doubted may have been damaged, or a user has named their replica.
+// forgotten lists the moments that a copy has given up too early. A later moment with the same files stands for an earlier one.
+// Moments up to doubted may have been damaged, or a user has named their copy.
 func forgotten(was, now holding, doubted time.Time) (gone []string) {
 	for _, old := range was.moments {
 		if old.at.After(doubted) && time.Since(old.at) < recent &&
@@ -161,7 +161,7 @@ func forgotten(was, now holding, doubted time.Time) (gone []string) {
 	return gone
 }
 
-// mayForget reports whether a machine may have given up moments of its replica, which had that. If the replica has become a volume,
+// mayForget reports whether a machine may have given up moments of its copy, which had that. If the copy has become a volume,
 // other machines have to have them, or an event has to say that they are gone.
 func (c *cluster) mayForget(p place, had holding, now map[place]holding, listed []api.VolumeCopy) bool {
 	isVolume := slices.ContainsFunc(listed, func(v api.VolumeCopy) bool { return v.NodeName == p.on.Name && !v.Copy })
@@ -182,7 +182,7 @@ func (c *cluster) mayForget(p place, had holding, now map[place]holding, listed 
 	})
 }
 
-// readMoments restores the moments that are listed for a replica, and says what is wrong with them.
+// readMoments restores the moments that are listed for a copy, and says what is wrong with them.
 func (c *cluster) readMoments(p place, v api.VolumeCopy) (out []moment, faults []string) {
 	m := &c.model
 	for _, at := range v.Past {
@@ -208,7 +208,7 @@ func (c *cluster) readMoments(p place, v api.VolumeCopy) (out []moment, faults [
 // restored begins the names of the volumes that the test makes to read moments.
 const restored = "restored-"
 
-// restore returns the files of a moment of the replica on a machine.
+// restore returns the files of a moment of the copy on a machine.
 func (c *cluster) restore(on *machine, at time.Time) (files, error) {
 	c.restores++
 	name := fmt.Sprint(restored, c.restores)
@@ -225,7 +225,7 @@ func (c *cluster) restore(on *machine, at time.Time) (files, error) {
 }
 
 // hadAt reports whether f is what the volume had at a moment, which is cut to milliseconds. While no task runs, the model does not
-// know which of its earlier states the volume has. Nor does it for a primary that was set back and has become a replica: orch dates that
+// know which of its earlier states the volume has. Nor does it for a primary that was set back and has become a copy: orch dates that
 // with the last moment that it sent before its snapshot, so that it does not pass for the newest. And a primary that a
 // person has given up is dated with that command, though its task writes until it is stopped.
 func (c *cluster) hadAt(on *machine, f files, at time.Time) bool {

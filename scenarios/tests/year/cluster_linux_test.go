@@ -85,7 +85,7 @@ type span struct{ from, to time.Time }
 
 func (m *machine) String() string { return m.Name }
 
-// inCluster calls f when the task runs, has written some files, and has its replicas. The model is checked once more after f.
+// inCluster calls f when the task runs, has written some files, and has its copies. The model is checked once more after f.
 func inCluster(t *testing.T, s setup, f func(c *cluster)) {
 	t.Helper()
 	onMachines(t, s, func(c *cluster) {
@@ -93,7 +93,7 @@ func inCluster(t *testing.T, s setup, f func(c *cluster)) {
 		c.must(c.run(s.copies))
 		c.awaitTask()
 		c.write()
-		c.awaitReplicas()
+		c.awaitCopies()
 		c.check()
 		f(c)
 		c.check()

@@ -118,7 +118,7 @@ func (c *cluster) powerCut(d time.Duration) {
 
 const month = 30 * 24 * time.Hour
 
-// jump has the clock of the machine be wrong for a while, in which the task writes. Only replicas and their moments see that clock.
+// jump has the clock of the machine be wrong for a while, in which the task writes. Only copies and their moments see that clock.
 func (m *machine) jump(by, lasts time.Duration) {
 	m.c.note("the clock of %s jumps by %s", m, by)
 	m.c.jumps = append(m.c.jumps, span{time.Now(), time.Now().Add(lasts)})
@@ -204,14 +204,14 @@ func copyTree(to, from string) error {
 		if err != nil {
 			return err
 		}
-		twin := slices.IndexFunc(infos, func(o fs.FileInfo) bool { return os.SameFile(o, info) })
+		clone := slices.IndexFunc(infos, func(o fs.FileInfo) bool { return os.SameFile(o, info) })
 		target := to + strings.TrimPrefix(path, from)
 		infos, paths = append(infos, info), append(paths, target)
 		switch {
 		case info.IsDir():
 			return os.Mkdir(target, 0o700)
-		case twin >= 0:
-			return os.Link(paths[twin], target)
+		case clone >= 0:
+			return os.Link(paths[clone], target)
 		}
 		b, err := os.ReadFile(path)
 		return errors.Join(err, os.WriteFile(target, b, 0o600))
@@ -222,7 +222,7 @@ func copyTree(to, from string) error {
 	return err
 }
 
-// prune deletes the volume or its replica behind the back of orch. It reports false if there is none, or a container uses it.
+// prune deletes the volume or its copy behind the back of orch. It reports false if there is none, or a container uses it.
 func (m *machine) prune() bool {
 	c := m.c
 	c.pass(0)
@@ -265,7 +265,7 @@ func zeroed(content string) string { return strings.Repeat("\x00", 4<<10) + cont
 
 func cutShort(content string) string { return content[:len(content)/2] }
 
-// damage spoils a file of the volume or its replica, wherever m keeps it, and leaves its time of modification. The file is the
+// damage spoils a file of the volume or its copy, wherever m keeps it, and leaves its time of modification. The file is the
 // first that has, or has had, a path with that prefix. Damage reports false if there is none.
 func (m *machine) damage(prefix string, spoil func(string) string) bool {
 	m.c.pass(0)

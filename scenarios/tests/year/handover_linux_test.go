@@ -19,9 +19,9 @@ func (c *cluster) wantMessage(words string) {
 	c.await("a message says "+words, 2*failoverAfter, func() bool { return strings.Contains(strings.Join(c.messages(), "\n"), words) })
 }
 
-// setBackBehindReplicas sets the primary back to a time before the last writes that its replicas have, and returns the files of
-// the replicas.
-func (c *cluster) setBackBehindReplicas() files {
+// setBackBehindCopies sets the primary back to a time before the last writes that its copies have, and returns the files of
+// the copies.
+func (c *cluster) setBackBehindCopies() files {
 	c.t.Helper()
 	primary := c.primary()
 	primary.save()
@@ -32,8 +32,8 @@ func (c *cluster) setBackBehindReplicas() files {
 	return newer
 }
 
-// runBehindReplica is setBackBehindReplicas, but the task starts on the old data, because the machine with the replica is down then.
-func (c *cluster) runBehindReplica() files {
+// runBehindCopy is setBackBehindCopies, but the task starts on the old data, because the machine with the copy is down then.
+func (c *cluster) runBehindCopy() files {
 	c.t.Helper()
 	primary, holder := c.primary(), c.holders()[0]
 	primary.save()
@@ -92,7 +92,7 @@ func TestTaskLeavesAHomeWithoutItsDisk(t *testing.T) {
 func TestNewerCopyGoesOnBesideAVolumeThatItLacks(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
 		holder := c.holders()[0]
-		want := c.setBackBehindReplicas()
+		want := c.setBackBehindCopies()
 		c.must(c.runBeside("backup", ""))
 		c.pass(3 * copyEvery)
 		if got := c.listed(func(v api.VolumeCopy) bool { return v.Copy && v.Shows != nil }); !slices.Contains(got, holder) {
@@ -110,7 +110,7 @@ func TestNobodyIsAdvisedToRemoveANewerCopy(t *testing.T) {
 		c.must(c.run(1))
 		c.awaitTask()
 		c.wantMessage("extra copy beyond --copies 1")
-		c.setBackBehindReplicas()
+		c.setBackBehindCopies()
 		if got := c.advice(); slices.ContainsFunc(got, func(line string) bool { return strings.HasPrefix(line, "volume rm") }) {
 			c.fail("the advice is %q, want none that removes a copy", got)
 		}
@@ -133,7 +133,7 @@ func TestCopiesGoOnWhenASecondVolumeComesAndGoes(t *testing.T) {
 func TestPendingMoveIsNoConsentToADamagedCopy(t *testing.T) {
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
 		primary, holder := c.primary(), c.holders()[0]
-		c.runBehindReplica()
+		c.runBehindCopy()
 		c.spoil(holder, table, cutShort)
 		c.must(c.orch("move db.0 %s", holder))
 		c.wantMessage(holder.Name + " has a damaged copy")
@@ -306,12 +306,12 @@ func TestFewerCopiesKeepTheLaterWritesOfAnEarlierHome(t *testing.T) {
 // snapshots of the copy.
 func TestFailedHandoverPromotesNoCopy(t *testing.T) {
 	t.Run("move", func(t *testing.T) { failHandover(t, (*cluster).writeAndReplicate) })
-	t.Run("fallback", func(t *testing.T) { failHandover(t, (*cluster).runBehindReplica) })
+	t.Run("fallback", func(t *testing.T) { failHandover(t, (*cluster).runBehindCopy) })
 
 	// The new volume sorts before or after the old one.
 	for _, name := range []string{"backups", "reports"} {
 		out := api.Volume{Type: "volume", Source: name, Target: "/out"}
-		t.Run("fallback with "+name, func(t *testing.T) { failHandover(t, (*cluster).runBehindReplica, out) })
+		t.Run("fallback with "+name, func(t *testing.T) { failHandover(t, (*cluster).runBehindCopy, out) })
 	}
 }
 

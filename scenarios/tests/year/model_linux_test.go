@@ -23,16 +23,16 @@ type model struct {
 
 	last   *machine // where the task runs, or ran last
 	shaken bool     // that machine has been away, or has lost the volume, since the task started there
-	// were set back, or got their disk again, and the task has not left them since: a replica may have better data
+	// were set back, or got their disk again, and the task has not left them since: a copy may have better data
 	setBack     []*machine
-	fewer       bool                   // a user has lowered the number of replicas, and more are listed
+	fewer       bool                   // a user has lowered the number of copies, and more are listed
 	remade      time.Time              // when a user raised the number again meanwhile
 	leave       leave                  // for the next start
 	moved       time.Time              // when a user last moved the task, or it started
 	began       time.Time              // when the task last started
 	unplug      time.Time              // when a machine last lost its disk
-	tookDamaged bool                   // a user has moved the task to a damaged replica, whose files are then copied until it starts
-	doubted     map[*machine]time.Time // the replica there is damaged up to this moment
+	tookDamaged bool                   // a user has moved the task to a damaged copy, whose files are then copied until it starts
+	doubted     map[*machine]time.Time // the copy there is damaged up to this moment
 }
 
 // leave is what a user has allowed for the next start.
@@ -49,7 +49,7 @@ type state struct {
 	files files
 }
 
-// place is a volume, or its replica, on a machine.
+// place is a volume, or its copy, on a machine.
 type place struct {
 	on        *machine
 	name      string
@@ -59,17 +59,17 @@ type place struct {
 // holding is what can be read at a place.
 type holding struct {
 	plain   files     // in the directory of the volume
-	moments []moment  // of its replica, the oldest first
+	moments []moment  // of its copy, the oldest first
 	read    time.Time // when these were listed
 }
 
-// moment is what a replica has of an earlier time.
+// moment is what a copy has of an earlier time.
 type moment struct {
 	at    time.Time
 	files files
 }
 
-// latest returns what the replica shows.
+// latest returns what the copy shows.
 func (h holding) latest() files {
 	if len(h.moments) == 0 {
 		return nil
@@ -77,7 +77,7 @@ func (h holding) latest() files {
 	return h.moments[len(h.moments)-1].files
 }
 
-// has reports whether the volume or the replica has a file. A history does not count, since it thins.
+// has reports whether the volume or the copy has a file. A history does not count, since it thins.
 func (h holding) has(v version) bool {
 	return h.plain[v.path] == v.content || h.latest()[v.path] == v.content
 }
@@ -187,7 +187,7 @@ func (m *model) missing(places map[place]holding) (out []version) {
 
 // removed notes that a user has removed a volume by name, from one machine or, if that is nil, from all.
 func (m *model) removed(name string, from *machine) {
-	if name != volume { // the replica from which its files were set aside may still have them, but is about to follow its primary
+	if name != volume { // the copy from which its files were set aside may still have them, but is about to follow its primary
 		m.mu.Lock()
 		m.forget(m.seen[place{on: from, name: name}].plain.without(m.past[len(m.past)-1].files))
 		m.mu.Unlock()
@@ -225,7 +225,7 @@ func (m *model) volumeDamaged(on *machine, was, now files) {
 	m.excuse()
 }
 
-// copyDamaged notes that a file in the replica on a machine has got a bad content. No moment of that replica is relied on any more.
+// copyDamaged notes that a file in the copy on a machine has got a bad content. No moment of that copy is relied on any more.
 // A move that is under way may have read the file already. Then it is as if it had been damaged at the new primary.
 func (m *model) copyDamaged(on *machine, good version) {
 	m.mu.Lock()
@@ -241,7 +241,7 @@ func (m *model) copyDamaged(on *machine, good version) {
 	m.excuse()
 }
 
-// verified notes that orch has found the replica on a machine good, so that its later moments have to be.
+// verified notes that orch has found the copy on a machine good, so that its later moments have to be.
 func (m *model) verified(on *machine) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

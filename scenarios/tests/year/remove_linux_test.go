@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A node that deletes its replica at once writes a later record of it, maybe before the removal has all its answers. That is no
+// A node that deletes its copy at once writes a later record of it, maybe before the removal has all its answers. That is no
 // conflict.
 func TestRemovalNamesAllThatItHasRemoved(t *testing.T) {
 	for seed := range uint64(8) {

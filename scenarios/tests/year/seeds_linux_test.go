@@ -112,7 +112,7 @@ func (c *cluster) canSpare(m *machine) bool {
 	return 2*len(c.those(func(o *machine) bool { return o != m && o.reachable() })) > len(c.machines)
 }
 
-// maybeWrite often has the task write what no replica has yet.
+// maybeWrite often has the task write what no copy has yet.
 func (c *cluster) maybeWrite() {
 	if c.chance(2) {
 		c.write()
@@ -159,7 +159,7 @@ func (c *cluster) stepDrain() bool {
 	return true
 }
 
-// stepFailover loses the primary, and waits until its loss is noticed, or until a replica has had the time to be promoted.
+// stepFailover loses the primary, and waits until its loss is noticed, or until a copy has had the time to be promoted.
 func (c *cluster) stepFailover() bool {
 	m := c.writer()
 	if m == nil || !m.reachable() || !c.canSpare(m) {
@@ -199,7 +199,7 @@ func (c *cluster) bringBack(m *machine) {
 	c.await("the nodes see each other", 3*time.Minute, c.allReady)
 }
 
-// stepSnapshot takes a snapshot, which the writes after it make an old one. Sometimes it is used as soon as the replicas have those.
+// stepSnapshot takes a snapshot, which the writes after it make an old one. Sometimes it is used as soon as the copies have those.
 func (c *cluster) stepSnapshot() bool {
 	m := c.victim()
 	if m.diskless {
@@ -230,7 +230,7 @@ func (c *cluster) mayReboot(m *machine) bool {
 	return slices.ContainsFunc(c.machines, func(o *machine) bool { return o != m && o.reachable() })
 }
 
-// stepPrune deletes the volume or a replica. Docker deletes no volume that is in use, so a primary stops or reboots for that.
+// stepPrune deletes the volume or a copy. Docker deletes no volume that is in use, so a primary stops or reboots for that.
 func (c *cluster) stepPrune() bool {
 	m := c.victim()
 	switch {
@@ -251,7 +251,7 @@ func (c *cluster) stepPrune() bool {
 	return true
 }
 
-// stepDamage damages a volume or a replica. Often the task is about to need that replica.
+// stepDamage damages a volume or a copy. Often the task is about to need that copy.
 func (c *cluster) stepDamage() bool {
 	m := pick(c, c.machines)
 	if !m.damage(pick(c, []string{table, photos}), pick(c, []func(string) string{zeroed, cutShort})) {
@@ -308,7 +308,7 @@ func (c *cluster) stepSecondJob() bool {
 	return true
 }
 
-// stepRunAgain removes the job and runs it again, with or without replicas.
+// stepRunAgain removes the job and runs it again, with or without copies.
 func (c *cluster) stepRunAgain() bool {
 	_ = c.orch("rm %s", job)
 	c.pass(pick(c, pauses))
@@ -360,7 +360,7 @@ func (c *cluster) checkAdvice(line string) {
 	}
 }
 
-// mend ends all faults and follows the first advice, until the task runs and its replicas are current.
+// mend ends all faults and follows the first advice, until the task runs and its copies are current.
 func (c *cluster) mend() {
 	c.note("all faults end")
 	for _, m := range c.machines {
@@ -398,7 +398,7 @@ func (c *cluster) mend() {
 	c.fail("no fault is left and the advice was followed, but the task does not run with current copies")
 }
 
-// clearDirectories empties the volumes that a user has removed, if they are in the way of replicas. Orch leaves directories alone, and
+// clearDirectories empties the volumes that a user has removed, if they are in the way of copies. Orch leaves directories alone, and
 // what a snapshot has brought back.
 func (c *cluster) clearDirectories() {
 	for _, m := range c.machines {

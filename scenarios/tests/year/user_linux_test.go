@@ -124,7 +124,7 @@ func (c *cluster) orch(format string, args ...any) error {
 	return c.did("orch "+line, err)
 }
 
-// move moves a task. Only replicas come with a lease, so a user first switches a machine off that runs the task without them, or of
+// move moves a task. Only copies come with a lease, so a user first switches a machine off that runs the task without them, or of
 // which orch says so.
 func (c *cluster) move(id string, m api.Moving) error {
 	if old := c.writer(); old != nil && !old.reachable() {
@@ -172,7 +172,7 @@ func (c *cluster) update(name, copies string) error {
 	}
 	if _, err = c.service().Put(c.t.Context(), j, api.WriteOptions{ExplicitCopies: true}); err == nil && j.Copies < before {
 		c.model.fewer = true
-	} else if err == nil && j.Copies > before && c.model.fewer { // a replica may be dropped and made anew before the next check
+	} else if err == nil && j.Copies > before && c.model.fewer { // a copy may be dropped and made anew before the next check
 		c.model.remade = time.Now()
 	}
 	return err
@@ -193,7 +193,7 @@ func (c *cluster) removeVolume(name, node string) error {
 	return err
 }
 
-// verify has replicas read against their checksums. One that is said to be good then must be so.
+// verify has copies read against their checksums. One that is said to be good then must be so.
 func (c *cluster) verify(name, node string) error {
 	return c.service().(api.VolumeVerifier).VerifyVolume(c.t.Context(), name, node, func(v api.Verification) error {
 		if v.State.Final() {
@@ -235,12 +235,12 @@ func (c *cluster) primary() *machine {
 	return first(c.listed(func(v api.VolumeCopy) bool { return v.Used && !v.Copy }))
 }
 
-// holders returns the machines that are listed with a replica.
+// holders returns the machines that are listed with a copy.
 func (c *cluster) holders() []*machine {
 	return c.listed(func(v api.VolumeCopy) bool { return v.Copy })
 }
 
-// spare returns a machine that has neither the volume nor a replica, or nil.
+// spare returns a machine that has neither the volume nor a copy, or nil.
 func (c *cluster) spare() *machine {
 	has := c.listed(func(api.VolumeCopy) bool { return true })
 	return first(c.those(func(m *machine) bool { return !slices.Contains(has, m) }))
@@ -283,7 +283,7 @@ func (c *cluster) awaitTaskOn(m *machine) {
 	c.await("the task runs on "+m.Name, 4*time.Minute, func() bool { return c.writer() == m && c.runs() })
 }
 
-// replicatedSince reports whether as many replicas as the job wants, or as there can be, show a later moment than that.
+// replicatedSince reports whether as many copies as the job wants, or as there can be, show a later moment than that.
 func (c *cluster) replicatedSince(at time.Time) bool {
 	j, err := c.service().Job(c.t.Context(), job)
 	current := c.listed(func(v api.VolumeCopy) bool {
@@ -292,8 +292,8 @@ func (c *cluster) replicatedSince(at time.Time) bool {
 	return err == nil && len(current) >= min(j.Copies, len(c.those((*machine).reachable))-1)
 }
 
-// awaitReplicas waits until the replicas have all that the task has written.
-func (c *cluster) awaitReplicas() {
+// awaitCopies waits until the copies have all that the task has written.
+func (c *cluster) awaitCopies() {
 	c.t.Helper()
 	now := time.Now()
 	c.await("the copies are current", 4*time.Minute, func() bool { return c.replicatedSince(now) })

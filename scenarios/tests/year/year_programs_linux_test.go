@@ -46,7 +46,7 @@ func behaviour(spec runtime.Spec) (b fake.Behaviour) {
 		b.CPUs = 1000
 	}
 	if path := volumeOfImage(spec.Image); path != "" {
-		b.Kept = []string{path}
+		b.AnonymousPaths = []string{path}
 	}
 	return b
 }

@@ -99,7 +99,7 @@ func writeOnAnIsolatedPrimary(y *year) {
 	y.do("orch move a.0 %s", home)
 }
 
-// addSidecarAndMove cuts a primary off as soon as the volume of a new sidecar has a replica, and moves the group by hand.
+// addSidecarAndMove cuts a primary off as soon as the volume of a new sidecar has a copy, and moves the group by hand.
 func addSidecarAndMove(y *year) {
 	home := y.named("m1")
 	to := y.runCopied(home)
@@ -114,7 +114,7 @@ func addSidecarAndMove(y *year) {
 	y.do("wait 150s")
 }
 
-// removeOldPrimaryOfAGrownGroup fails a volume over to a node whose job also has another volume, which has its replica on the old
+// removeOldPrimaryOfAGrownGroup fails a volume over to a node whose job also has another volume, which has its copy on the old
 // primary. It then removes what that node has, while it is still down. A round of replication passes before the node
 // returns, and must not overwrite the removal.
 func removeOldPrimaryOfAGrownGroup(y *year) {

@@ -101,7 +101,7 @@ func isPlaceholder(dir string) bool {
 	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
 		return false
 	}
-	return hasSibling(dir, paths.ReplicaDir)
+	return hasSibling(dir, paths.CopyDir)
 }
 
 // When a project is removed, the cluster forgets it, but its directories remain. Before a new service starts with an empty directory, the

@@ -175,7 +175,7 @@ func TestRollbackSplitsNoServicesThatShareAnImage(t *testing.T) {
 
 		h.Play(func(s runtime.Spec) (b fake.Behaviour) {
 			if s.Labels.Job == "shop-web" {
-				b.Kept = []string{"/uploads"}
+				b.AnonymousPaths = []string{"/uploads"}
 			}
 			b.Ends, b.ExitCode = s.Image == "app:bad", 1
 			return b
@@ -192,7 +192,7 @@ func TestRollbackCountsTheVolumeOfAnImageAsData(t *testing.T) {
 	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
 		h.Play(func(s runtime.Spec) fake.Behaviour {
 			if strings.HasPrefix(s.Image, "db:") {
-				return fake.Behaviour{Kept: []string{"/d"}}
+				return fake.Behaviour{AnonymousPaths: []string{"/d"}}
 			}
 			return fake.Behaviour{}
 		})

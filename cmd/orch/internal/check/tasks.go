@@ -220,7 +220,7 @@ func (c *comparison) checkInstances(node api.NodeID, h api.Container, j api.Job,
 	on := " on " + c.name(t.Node)
 	switch {
 	case belongs(h, t):
-		if c.hasTwin(h) {
+		if c.hasDuplicate(h) {
 			f.Found = "duplicate container for the same attempt"
 			f.Expected = "one container"
 			f.MayLast = 0
@@ -250,9 +250,9 @@ func (c *comparison) checkInstances(node api.NodeID, h api.Container, j api.Job,
 	c.add(node, f)
 }
 
-// hasTwin reports whether the node of h has another container of the same attempt.
-// Only the first of the two has a twin, so that there is one finding.
-func (c *comparison) hasTwin(h api.Container) bool {
+// hasDuplicate reports whether the node of h has another container of the same attempt.
+// Only the first of the two has a duplicate, so that there is one finding.
+func (c *comparison) hasDuplicate(h api.Container) bool {
 	for _, o := range c.Reports[h.Node].Containers {
 		if o.Attempt == h.Attempt && o.Life == h.Life && h.ID < o.ID {
 			return true

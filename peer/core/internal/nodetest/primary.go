@@ -95,7 +95,7 @@ func (c *Primary) CarryOut(f *flow.Flow) {
 			c.Now = c.Now.Add(e.For)
 		case *effect.InspectVolumes:
 			e.Lost, e.Mounts = c.Found.Lost, c.Found.Mounts
-		case *effect.UpdateReplicas:
+		case *effect.UpdateCopies:
 			c.Updates++
 			e.SnapshotTime, e.Failed = c.Now, map[api.NodeID]string{}
 			for _, id := range e.To {

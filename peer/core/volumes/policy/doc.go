@@ -1,8 +1,8 @@
 // Package policy contains the rules for task data. Package world knows where data is stored, and this package decides what may be done with
-// it. The scheduler, the volume manager and status reporting all use these rules, so they cannot disagree.
+// it. The scheduler, the volume planner and status reporting all use these rules, so they cannot disagree.
 //
 //   - [Gate] decides whether a task may start on the data that a node has.
-//   - [ReplicaRules] decide which copies a volume should have.
+//   - [CopyRules] decide which copies a volume should have.
 //   - [MoveRules] decide what migrates together, and what cannot migrate.
 //   - [AnonymousRules] decide when anonymous volumes follow their task.
 //   - [RecoveryRules] decide what a user can do when data is lost or unreachable.

@@ -32,7 +32,7 @@ const (
 	DataUnfilled   DataState = "unfilled"   // a backup has yet to fill the volume
 	DataInUse      DataState = "in use"     // a task on another node may still write to the volume
 	DataForeign    DataState = "foreign"    // a container of an earlier cluster writes to the volume
-	DataNoReplica  DataState = "no replica" // the task reads a copy, and the node has none
+	DataNoCopy     DataState = "no replica" // the task reads a copy, and the node has none
 	DataIncomplete DataState = "incomplete" // that copy has no snapshot yet
 )
 
@@ -148,7 +148,7 @@ type gateFacts interface {
 	ActivePin(j *record.Job, k record.SlotKey) *record.Pin
 	PrimaryFor(j *record.Job, k record.SlotKey, name string) *record.Volume
 	WasPlaced(j *record.Job) bool
-	WhyLacksReplica(name string, id api.NodeID) *reason.Reason
+	WhyLacksCopy(name string, id api.NodeID) *reason.Reason
 	WhyOldPrimaryMayWrite(volume string, k record.SlotKey) *reason.Reason
 }
 
@@ -170,7 +170,7 @@ func (g gate) mountVerdicts() Verdicts {
 
 	var verdicts Verdicts
 	for _, name := range spec.CopiesRead(g.slot.Slot) {
-		state, why := g.replicaVerdict(name)
+		state, why := g.copyVerdict(name)
 		verdicts = append(verdicts, Verdict{Source: name, State: state, Why: why})
 	}
 	binding := spec.BindingVolumes(g.slot.Slot)
@@ -189,13 +189,13 @@ func (g gate) mountVerdicts() Verdicts {
 	return verdicts
 }
 
-// replicaVerdict checks that the node has a complete copy of the named volume, for a task that reads the copy.
-func (g gate) replicaVerdict(name string) (DataState, *reason.Reason) {
+// copyVerdict checks that the node has a complete copy of the named volume, for a task that reads the copy.
+func (g gate) copyVerdict(name string) (DataState, *reason.Reason) {
 	if slices.Contains(g.findings.Incomplete, name) {
-		return DataIncomplete, reason.New(reason.ReplicaIncomplete, name)
+		return DataIncomplete, reason.New(reason.NoCompleteCopy, name)
 	}
-	if why := g.facts.WhyLacksReplica(name, g.node); why != nil {
-		return DataNoReplica, why
+	if why := g.facts.WhyLacksCopy(name, g.node); why != nil {
+		return DataNoCopy, why
 	}
 	return DataNewest, nil
 }
@@ -335,7 +335,7 @@ func (g gate) whyDirectoryIsStale(path string, node api.NodeID) *reason.Reason {
 		if !volume.Exists() {
 			continue
 		}
-		movedAway := volume.Replica || volume.TasksMovedAway()
+		movedAway := volume.Copy || volume.TasksMovedAway()
 		if !movedAway {
 			continue
 		}

@@ -13,7 +13,7 @@ import (
 func TestGate(t *testing.T) {
 	type on = map[string]record.Volume
 	name := []string{"pgdata"}
-	replica := record.Volume{Replica: true, Priority: record.PriorityGivenUp}
+	volumeCopy := record.Volume{Copy: true, Priority: record.PriorityGivenUp}
 	for _, tt := range []struct {
 		on   on
 		seen policy.EngineFindings
@@ -24,7 +24,7 @@ func TestGate(t *testing.T) {
 		{on: on{"n1": {OnNetworkStorage: true}}, want: policy.DataNewest},
 		{on: on{"n2": {MayBeEmpty: true}}, want: policy.DataAccepted},
 		{on: on{"n1": {Priority: 1}, "n2": {}}, want: policy.DataElsewhere},
-		{on: on{"n2": replica}, want: policy.DataElsewhere},
+		{on: on{"n2": volumeCopy}, want: policy.DataElsewhere},
 		{on: on{"n2": {Priority: record.PriorityGivenUp}}, want: policy.DataOld},
 		{on: on{"n2": {Filling: record.Filling{WaitingJobs: []string{"pg"}, FillerJob: "gone"}}}, want: policy.DataUnfilled},
 		{on: on{"n2": {}}, seen: policy.EngineFindings{Empty: name}, want: policy.DataUnfilled},

@@ -40,7 +40,7 @@ type recoveryFacts interface {
 	ActivePin(j *record.Job, k record.SlotKey) *record.Pin
 	PrimaryFor(j *record.Job, k record.SlotKey, name string) *record.Volume
 	PrimaryOf(name string) *record.Volume
-	ReplicasOf(k record.SlotKey) *world.Replicas
+	CopiesOf(k record.SlotKey) *world.Copies
 	WhyCannotRun(n *world.Node, j *record.Job, skip ...world.Requirement) *reason.Reason
 	WhyPortTaken(n *world.Node, j *record.Job) *reason.Reason
 }
@@ -77,7 +77,7 @@ func (r RecoveryRules) explainMissingVolume(job *record.Job, key record.SlotKey,
 // adviseRemainingData tells a user how to start the slot from a copy, or else from old data on any node but the excluded
 // one. It returns nil if there is neither.
 func (r RecoveryRules) adviseRemainingData(job *record.Job, key record.SlotKey, excluded api.NodeID) *reason.Reason {
-	if advice := r.AdviseReplica(key); advice != nil {
+	if advice := r.AdviseCopy(key); advice != nil {
 		return advice
 	}
 	return r.AdviseOldData(job, key, excluded)
@@ -104,7 +104,7 @@ func (r RecoveryRules) describeLoss(key record.SlotKey, node, volume string) *re
 	lost := reason.New(reason.PrimaryLost, node, volume)
 	group := r.facts.VolumeGroupOf(key)
 	others := slices.DeleteFunc(group.Volumes, func(name string) bool { return name == volume })
-	if len(others) == 0 || r.facts.ReplicasOf(key) == nil {
+	if len(others) == 0 || r.facts.CopiesOf(key) == nil {
 		return lost
 	}
 
@@ -112,10 +112,10 @@ func (r RecoveryRules) describeLoss(key record.SlotKey, node, volume string) *re
 	return reason.Combine(lost, paused)
 }
 
-// AdviseReplica tells a user how to start the slot from the best known copy of its data, or why that copy cannot be
+// AdviseCopy tells a user how to start the slot from the best known copy of its data, or why that copy cannot be
 // used. It returns nil if there are no copies.
-func (r RecoveryRules) AdviseReplica(key record.SlotKey) *reason.Reason {
-	best := r.bestReplica(key)
+func (r RecoveryRules) AdviseCopy(key record.SlotKey) *reason.Reason {
+	best := r.bestCopy(key)
 	if best == nil {
 		return nil
 	}
@@ -123,35 +123,35 @@ func (r RecoveryRules) AdviseReplica(key record.SlotKey) *reason.Reason {
 	nodeName := r.facts.NameOf(r.facts.NodeOfVolume(best))
 	volumeName := best.Key.Name
 	if !r.facts.IsReachable(best) {
-		return reason.New(reason.ReplicaUnreachable, nodeName, volumeName)
+		return reason.New(reason.CopyUnreachable, nodeName, volumeName)
 	}
 	if best.Damaged {
-		return reason.New(reason.ReplicaDamaged, nodeName, volumeName, key)
+		return reason.New(reason.CopyDamaged, nodeName, volumeName, key)
 	}
 	if refusal := r.whyCannotRunOnCopy(best, key); refusal != nil {
-		return reason.New(reason.ReplicaUnfit, nodeName, volumeName, refusal)
+		return reason.New(reason.CopyUnfit, nodeName, volumeName, refusal)
 	}
 
 	// The age of a copy is not recorded while the primary is up.
-	ageUnknown := best.SnapshotTime.IsZero() || r.facts.ReplicasOf(key).Primary != ""
+	ageUnknown := best.SnapshotTime.IsZero() || r.facts.CopiesOf(key).Primary != ""
 	if ageUnknown {
-		return reason.New(reason.UseReplica, nodeName, volumeName, key)
+		return reason.New(reason.UseCopy, nodeName, volumeName, key)
 	}
 	snapshotTime := best.SnapshotTime.UTC().Format(time.RFC3339)
-	return reason.New(reason.UseReplicaOfTime, nodeName, volumeName, snapshotTime, key)
+	return reason.New(reason.UseCopyOfTime, nodeName, volumeName, snapshotTime, key)
 }
 
-// bestReplica returns the copy of the slot's data that a user should try first, or nil if there is none.
-func (r RecoveryRules) bestReplica(key record.SlotKey) *record.Volume {
-	replicas := r.facts.ReplicasOf(key)
-	if replicas == nil {
+// bestCopy returns the copy of the slot's data that a user should try first, or nil if there is none.
+func (r RecoveryRules) bestCopy(key record.SlotKey) *record.Volume {
+	copies := r.facts.CopiesOf(key)
+	if copies == nil {
 		return nil
 	}
 
 	var best *record.Volume
-	for _, name := range replicas.Volumes {
+	for _, name := range copies.Volumes {
 		for _, volume := range r.volumeRecords(name) {
-			if !volume.Replica {
+			if !volume.Copy {
 				continue
 			}
 			if best == nil || r.isBetterCopy(volume, best, key) {
@@ -211,7 +211,7 @@ func (r RecoveryRules) AdviseEmpty(job *record.Job, key record.SlotKey) *reason.
 // NodeWithoutData returns a node that could run the slot and has neither a copy of its volumes nor any of the given old
 // data. If several nodes qualify, it returns the first by name. If none does, it returns "".
 func (r RecoveryRules) NodeWithoutData(job *record.Job, key record.SlotKey, old []OldData) api.NodeID {
-	replicas := r.facts.ReplicasOf(key)
+	copies := r.facts.CopiesOf(key)
 
 	var first api.NodeID
 	for id, node := range r.nodes {
@@ -221,7 +221,7 @@ func (r RecoveryRules) NodeWithoutData(job *record.Job, key record.SlotKey, old 
 		}
 
 		hasOldData := slices.ContainsFunc(old, func(data OldData) bool { return data.node == id })
-		hasCopy := replicas != nil && slices.Contains(replicas.Nodes, id)
+		hasCopy := copies != nil && slices.Contains(copies.Nodes, id)
 		if hasOldData || hasCopy {
 			continue
 		}
@@ -241,13 +241,13 @@ type OldData struct {
 	volume   string        // the name of the volume; "" if the data is in directories
 	paths    []string      // the directories, if the data is in no volume
 	until    time.Time     // when tasks last used the data, or the snapshot time of a copy
-	replica  bool          // the data is a copy
+	isCopy   bool          // the data is a copy
 	age      time.Duration // the time that has passed since then
 }
 
 // String describes the data for users: "n1 has an old copy of the task's volume data, last used 112 days ago (2026-09-01)".
 func (o OldData) String() string {
-	if o.replica {
+	if o.isCopy {
 		return fmt.Sprintf("%s has a copy of volume %s from %s", o.nodeName, o.volume, o.until.UTC().Format(time.RFC3339))
 	}
 
@@ -336,7 +336,7 @@ func (r RecoveryRules) oldVolumes(job *record.Job, key record.SlotKey, name stri
 				nodeName: r.facts.NameOf(id),
 				volume:   name,
 				until:    until,
-				replica:  volume.Replica,
+				isCopy:   volume.Copy,
 				age:      r.now.Sub(until),
 			})
 		}
@@ -346,7 +346,7 @@ func (r RecoveryRules) oldVolumes(job *record.Job, key record.SlotKey, name stri
 
 // isEmpty reports whether the volume is a copy without a recorded snapshot, or was never used by a task.
 func isEmpty(volume *record.Volume) bool {
-	if volume.Replica {
+	if volume.Copy {
 		return volume.SnapshotTime.IsZero()
 	}
 	return volume.Unused
@@ -355,7 +355,7 @@ func isEmpty(volume *record.Volume) bool {
 // lastUpToDateAt tells how old the data of an outdated volume is. It returns the snapshot time for a copy, and
 // otherwise the time when tasks stopped using the volume. The primary may be nil.
 func lastUpToDateAt(volume, primary *record.Volume) time.Time {
-	if volume.Replica {
+	if volume.Copy {
 		return volume.SnapshotTime
 	}
 	if !volume.LeftAt.IsZero() {
@@ -407,9 +407,9 @@ func (r RecoveryRules) AdviseOldData(job *record.Job, key record.SlotKey, exclud
 
 // whyCannotRunOnCopy predicts whether a user could move a task to the node that stores the given volume copy. It
 // returns why that node would refuse the task, or nil.
-func (r RecoveryRules) whyCannotRunOnCopy(replica *record.Volume, key record.SlotKey) *reason.Reason {
+func (r RecoveryRules) whyCannotRunOnCopy(volumeCopy *record.Volume, key record.SlotKey) *reason.Reason {
 	job := r.index.Job(key.Job)
-	node := r.facts.Node(r.facts.NodeOfVolume(replica))
+	node := r.facts.Node(r.facts.NodeOfVolume(volumeCopy))
 	if job == nil || !node.Up() {
 		return nil
 	}
@@ -423,7 +423,7 @@ func (r RecoveryRules) whyCannotRunOnCopy(replica *record.Volume, key record.Slo
 	}
 
 	// The node records its refusal to fail over only while the primary is unreachable.
-	primary := r.facts.PrimaryOf(replica.Key.Name)
+	primary := r.facts.PrimaryOf(volumeCopy.Key.Name)
 	if primary == nil || r.facts.IsReachable(primary) {
 		return nil
 	}
@@ -432,5 +432,5 @@ func (r RecoveryRules) whyCannotRunOnCopy(replica *record.Volume, key record.Slo
 	if !r.facts.MeetsConstraints(node, job) {
 		return nil
 	}
-	return reason.FromText(replica.FailoverRefusal)
+	return reason.FromText(volumeCopy.FailoverRefusal)
 }

@@ -17,7 +17,7 @@ func (r RecoveryRules) IsGone(name string) bool {
 	if primary == nil || primary.AwaitsRestore() {
 		return false
 	}
-	return !r.isOnMember(primary) && !r.memberHasReplica(name)
+	return !r.isOnMember(primary) && !r.memberHasCopy(name)
 }
 
 // CanRecreate reports whether the named volume may be recreated on its primary node after the engine has lost it. It
@@ -25,7 +25,7 @@ func (r RecoveryRules) IsGone(name string) bool {
 // unmounted.
 func (r RecoveryRules) CanRecreate(name string) bool {
 	primary := r.facts.PrimaryOf(name)
-	return primary != nil && len(primary.Options) == 0 && !r.memberHasReplica(name)
+	return primary != nil && len(primary.Options) == 0 && !r.memberHasCopy(name)
 }
 
 // isOnMember reports whether the volume is stored on a node that is up or still belongs to the cluster.
@@ -36,9 +36,9 @@ func (r RecoveryRules) isOnMember(volume *record.Volume) bool {
 	})
 }
 
-// memberHasReplica reports whether a node that still belongs to the cluster has a copy of the named volume.
-func (r RecoveryRules) memberHasReplica(name string) bool {
-	return slices.ContainsFunc(r.volumeRecords(name), func(volume *record.Volume) bool { return volume.Replica && r.isOnMember(volume) })
+// memberHasCopy reports whether a node that still belongs to the cluster has a copy of the named volume.
+func (r RecoveryRules) memberHasCopy(name string) bool {
+	return slices.ContainsFunc(r.volumeRecords(name), func(volume *record.Volume) bool { return volume.Copy && r.isOnMember(volume) })
 }
 
 // AdviseBackup tells a user how to recreate a lost volume on the node and fill it from a backup.
@@ -55,8 +55,8 @@ func (r RecoveryRules) AdviseNotCreated(name string) *reason.Reason {
 	}
 
 	// The primary is unreachable. The advice depends on what remains of the data.
-	if r.memberHasReplica(name) {
-		return reason.New(reason.ReplicaRemains)
+	if r.memberHasCopy(name) {
+		return reason.New(reason.CopyRemains)
 	}
 	if r.IsGone(name) {
 		return reason.New(reason.BlockedByOldData, r.facts.NameOf(r.self), name)
@@ -129,7 +129,7 @@ func (r RecoveryRules) WhyWaitsForData(job *record.Job, key record.SlotKey) *rea
 		why = reason.Combine(why, reason.New(reason.AwaitsVolume, volume.Key.Name, volume.NodeName))
 	}
 	if len(awaited.Volumes) > 0 {
-		why = reason.Combine(why, r.AdviseReplica(key))
+		why = reason.Combine(why, r.AdviseCopy(key))
 	}
 	if len(awaited.Dirs) > 0 {
 		paths := reason.List(awaited.Dirs)

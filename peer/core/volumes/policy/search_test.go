@@ -17,7 +17,7 @@ import (
 func TestChooseData(t *testing.T) {
 	type on = map[string]policy.Find
 	type change = func(*world.World, *record.Job)
-	aCopy := policy.Find{FoundVolume: bidding.FoundVolume{Replica: true}}
+	aCopy := policy.Find{FoundVolume: bidding.FoundVolume{Copy: true}}
 	foreign := policy.Find{Foreign: true}
 	prepared := policy.Find{Foreign: true, Empty: true}
 

@@ -217,7 +217,7 @@ func (s Sharer) Explain(spec *api.Job, slot int) *reason.Reason {
 	why := s.Describe()
 	switch {
 	case s.Task.Job == spec.Name:
-		return reason.New(reason.RemoveReplicas, reason.New(reason.AdviseCopies, why), spec.Name)
+		return reason.New(reason.RemoveCopies, reason.New(reason.AdviseCopies, why), spec.Name)
 	case !s.IsTwin():
 		why = s.adviseMount(why, sharing.Task(spec, slot))
 	case !s.OtherProject && isService(spec):

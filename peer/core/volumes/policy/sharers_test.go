@@ -95,7 +95,7 @@ func TestSharers(t *testing.T) {
 	batch := func(j *api.Job) { j.Type = api.BatchJob }
 	onNetwork := mount(func(v *api.Volume) { v.Data = api.DataOnNetwork })
 	inDirectory := mount(func(v *api.Volume) { v.Type, v.Source = "bind", "/srv/pg" })
-	noReplicas := func(j *api.Job) { j.Replicas = 0 }
+	noCopies := func(j *api.Job) { j.Replicas = 0 }
 	isNew := func(task *record.Assignment) {
 		task.State, task.StartedAt, task.Writers.ColdStart = api.Accepted, time.Time{}, true
 	}
@@ -121,8 +121,8 @@ func TestSharers(t *testing.T) {
 		"replicas":                          {runs(func(j *api.Job) { j.Replicas = 2 }).with(isNew), runs(web).with(isNew), "", "", ""},
 
 		"on an unreachable node":      {runs(onNetwork).on("c"), runs(onNetwork).with(isNew), "", "", "twin a.0"},
-		"stopped while unreachable":   {runs(onNetwork, noReplicas).on("c"), runs(onNetwork).with(isNew), "", "", "twin a.0"},
-		"stopped on a former member":  {runs(onNetwork, noReplicas).on("x"), runs(onNetwork).with(isNew), "", "", ""},
+		"stopped while unreachable":   {runs(onNetwork, noCopies).on("c"), runs(onNetwork).with(isNew), "", "", "twin a.0"},
+		"stopped on a former member":  {runs(onNetwork, noCopies).on("x"), runs(onNetwork).with(isNew), "", "", ""},
 		"a directory of this host":    {runs(inDirectory), runs(inDirectory).with(isNew), "", "", "twin a.0"},
 		"a directory of another host": {runs(inDirectory).on("d"), runs(inDirectory).with(isNew), "", "", ""},
 

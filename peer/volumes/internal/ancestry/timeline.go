@@ -90,8 +90,8 @@ type storedTimeline struct {
 	Heir     string // the identity of a directory that takes over the spans when it replaces that one; may be ""
 }
 
-// LoadTimeline returns the periods in which snapshots of a volume's data were sent to replicas. The result is empty if the
-// volume never had replicas, or if its data directory has been replaced.
+// LoadTimeline returns the periods in which snapshots of a volume's data were sent to copies. The result is empty if the
+// volume never had copies, or if its data directory has been replaced.
 func LoadTimeline(parent *paths.Parent) (Timeline, error) {
 	identity, err := parent.Identity()
 	if err != nil {

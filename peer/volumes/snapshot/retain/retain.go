@@ -1,4 +1,4 @@
-// Package retain is the retention policy for the snapshots of a replica. It touches no disk and reads no clock.
+// Package retain is the retention policy for the snapshots of a copy. It touches no disk and reads no clock.
 //
 // It keeps recent, hourly and daily snapshots, and those just before a large loss of data, such as a mass deletion. All ages are measured
 // on [Ledger.Clock], which runs only while an agent does. Snapshot times come from another machine, and serve only as names.
@@ -26,7 +26,7 @@ const (
 	maxLosses        = 16               // the most losses that a ledger keeps, of the ended and of the ongoing ones each
 )
 
-// Transition describes the change of a replica from one snapshot to the next. It is stored as JSON, so its fields must keep their names.
+// Transition describes the change of a copy from one snapshot to the next. It is stored as JSON, so its fields must keep their names.
 type Transition struct {
 	At     int64         // the time of the earlier snapshot, in ns since 1970
 	Clock  time.Duration // the Ledger.Clock at which the later snapshot replaced it
@@ -38,10 +38,10 @@ type Transition struct {
 // shrinkage returns by how many bytes the volume shrank, or 0 if it did not.
 func (t Transition) shrinkage() int64 { return max(0, t.Before-t.After) }
 
-// Ledger is the state that the retention policy keeps for one replica. The zero Ledger is that of a new replica. It is stored as JSON, as
+// Ledger is the state that the retention policy keeps for one copy. The zero Ledger is that of a new copy. It is stored as JSON, as
 // are Peak and Loss, so their fields must keep their names.
 type Ledger struct {
-	Clock  time.Duration // how long agents have run with this replica, in total
+	Clock  time.Duration // how long agents have run with this copy, in total
 	Last   *Transition   `json:",omitempty"`
 	Peaks  []Peak        `json:",omitempty"` // the volume's largest size on each recent day, the oldest first
 	Losses []Loss        `json:",omitempty"` // recent losses of data, the oldest first
@@ -276,7 +276,7 @@ func (l *Ledger) limitLosses(candidates []Loss) {
 // Expired reports whether a snapshot that was replaced at that value of Clock is too old to be kept.
 func (l *Ledger) Expired(replaced time.Duration) bool { return l.Clock-replaced >= daily }
 
-// Snapshot is an earlier snapshot of a replica, as the retention policy sees it.
+// Snapshot is an earlier snapshot of a copy, as the retention policy sees it.
 type Snapshot struct {
 	At     int64         // the snapshot time, in ns since 1970
 	Clock  time.Duration // the Ledger.Clock at which the next snapshot replaced it

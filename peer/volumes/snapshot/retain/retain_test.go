@@ -14,7 +14,7 @@ const (
 	day = 24 * time.Hour
 )
 
-// history is the snapshots of a replica that is pruned by age after each transition.
+// history is the snapshots of a copy that is pruned by age after each transition.
 type history struct {
 	retain.Ledger
 	size, at int64

@@ -25,9 +25,9 @@ type VolumeInfo struct {
 	Node        string    // the name of this node
 	Incarnation int64     // the incarnation in this node's volume record
 	Tenure      string    // identifies the choice of the current primary; changes with each move and failover
-	IsOriginal  bool      // the volume is recorded as a plain one, which tasks may use, and not as a replica
+	IsOriginal  bool      // the volume is recorded as a plain one, which tasks may use, and not as a copy
 	TasksLeftAt time.Time // when tasks moved away from this node's volume; zero if it never was the primary
-	// RestoredPrefix is "" unless the cluster was restored from a backup. Then it begins each Tenure, and so tells the replicas of this cluster
+	// RestoredPrefix is "" unless the cluster was restored from a backup. Then it begins each Tenure, and so tells the copies of this cluster
 	// from those that the former one has left.
 	RestoredPrefix string
 }
@@ -69,19 +69,19 @@ func withRoot(root *os.Root, dir string, do func(*os.Root) error) error {
 	return do(below)
 }
 
-// replicaStatus is the stage in the life cycle of the replica next to a volume.
-type replicaStatus int
+// copyStatus is the stage in the life cycle of the copy next to a volume.
+type copyStatus int
 
 const (
-	absent     replicaStatus = iota
-	incomplete               // it has no snapshot yet
+	absent     copyStatus = iota
+	incomplete            // it has no snapshot yet
 	complete
 	consumed // it was promoted, or its files are gone
 )
 
-// statusOf returns the status of the replica next to a volume, and its snapshot time.
-func statusOf(parent *paths.Parent) (replicaStatus, time.Time, error) {
-	root, err := parent.OpenRoot(parent.Sibling(replicaDir))
+// statusOf returns the status of the copy next to a volume, and its snapshot time.
+func statusOf(parent *paths.Parent) (copyStatus, time.Time, error) {
+	root, err := parent.OpenRoot(parent.Sibling(copyDir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return absent, time.Time{}, nil
 	}
@@ -90,7 +90,7 @@ func statusOf(parent *paths.Parent) (replicaStatus, time.Time, error) {
 	}
 	defer root.Close()
 
-	// An unreadable index does not make the replica incomplete, since it would then be deleted as unfinished.
+	// An unreadable index does not make the copy incomplete, since it would then be deleted as unfinished.
 	snapshotTime, indexErr := snapshot.Time([]*os.Root{root})
 	neverCompleted := indexErr == nil && snapshotTime.IsZero()
 	if neverCompleted {
@@ -102,13 +102,13 @@ func statusOf(parent *paths.Parent) (replicaStatus, time.Time, error) {
 	return complete, snapshotTime, nil
 }
 
-// hasCompleteReplica reports whether a volume is known to have a complete replica next to it.
-func hasCompleteReplica(parent *paths.Parent) bool {
+// hasCompleteCopy reports whether a volume is known to have a complete copy next to it.
+func hasCompleteCopy(parent *paths.Parent) bool {
 	status, _, _ := statusOf(parent)
 	return status == complete
 }
 
-// prepareVolume creates or empties a volume, so that a replica can be stored next to it. It returns the parent directory,
+// prepareVolume creates or empties a volume, so that a copy can be stored next to it. It returns the parent directory,
 // which the caller must close, and the number that the volume was labelled with at creation (its incarnation).
 func (rep *Replicator) prepareVolume(
 	ctx context.Context, spec api.Volume, primary peer.ID, primaryLineage ancestry.Lineage,
@@ -117,7 +117,7 @@ func (rep *Replicator) prepareVolume(
 	if !api.ValidVolumeName(name) {
 		return nil, 0, fmt.Errorf("invalid volume name %.80q", name)
 	}
-	incarnation, err := rep.checkReplicaExpected(name, primary)
+	incarnation, err := rep.checkCopyExpected(name, primary)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -148,8 +148,8 @@ func (rep *Replicator) ensureVolume(ctx context.Context, spec api.Volume, incarn
 	files, err := rep.cfg.Engine.VolumeFiles(ctx, name)
 
 	if errors.Is(err, runtime.ErrNoDirectory) {
-		hadReplica := rep.markedIncarnation(name) == fmt.Sprint(info.Incarnation)
-		if hadReplica {
+		hadCopy := rep.markedIncarnation(name) == fmt.Sprint(info.Incarnation)
+		if hadCopy {
 			// A new directory would be on the wrong disk, and hidden once the right disk is mounted.
 			return files, fmt.Errorf("%w: mount the disk; to discard the copy and its snapshots instead, run: orch volume rm %s --node %s",
 				err, name, info.Node)
@@ -165,24 +165,24 @@ func (rep *Replicator) ensureVolume(ctx context.Context, spec api.Volume, incarn
 	return files, err
 }
 
-// emptyVolume prepares a volume for keeping a replica next to it, which requires the volume to be empty. Data that orch or
-// its tasks left there is converted into the replica or saved in a new volume. It fails if the volume has anyone else's
+// emptyVolume prepares a volume for keeping a copy next to it, which requires the volume to be empty. Data that orch or
+// its tasks left there is converted into the copy or saved in a new volume. It fails if the volume has anyone else's
 // data, or if tasks are about to start on it.
 func (rep *Replicator) emptyVolume(ctx context.Context, name string, parent *paths.Parent, primaryLineage ancestry.Lineage) error {
 	if err := rep.revertPromotion(ctx, name, parent); err != nil {
 		return err
 	}
 
-	replica, err := loadReplicaInfo(parent)
+	volumeCopy, err := loadCopyInfo(parent)
 	if err != nil {
 		return err
 	}
 	if err := parent.CheckReplaceable(); err != nil {
-		return fmt.Errorf("%w: %w", replica.refusalError(), err)
+		return fmt.Errorf("%w: %w", volumeCopy.refusalError(), err)
 	}
 
 	cluster := rep.volumeInfo(name)
-	if replica.awaitsRecord(cluster, rep.now()) {
+	if volumeCopy.awaitsRecord(cluster, rep.now()) {
 		return errors.New("cannot update the target node's copy of the volume: the copy is becoming the primary")
 	}
 
@@ -192,15 +192,15 @@ func (rep *Replicator) emptyVolume(ctx context.Context, name string, parent *pat
 	}
 	if content == paths.Empty {
 		// Only the remains of a promotion or a demotion have to be cleaned up.
-		if replica.status == consumed { // the replica has no files left
-			return rep.removeReplica(ctx, name, parent)
+		if volumeCopy.status == consumed { // the copy has no files left
+			return rep.removeCopy(ctx, name, parent)
 		}
-		return rep.finishConversion(ctx, name, parent, replica.state)
+		return rep.finishConversion(ctx, name, parent, volumeCopy.state)
 	}
 
-	snapshotTime, convertible := rep.conversionTime(name, replica, content, cluster.TasksLeftAt)
+	snapshotTime, convertible := rep.conversionTime(name, volumeCopy, content, cluster.TasksLeftAt)
 	if !convertible {
-		return foreignDataError(replica.refusalError(), parent)
+		return foreignDataError(volumeCopy.refusalError(), parent)
 	}
 	return rep.convertOrSetAside(ctx, name, parent, conversion{
 		takenAt:    snapshotTime,
@@ -208,23 +208,23 @@ func (rep *Replicator) emptyVolume(ctx context.Context, name string, parent *pat
 	})
 }
 
-// conversionTime decides whether the data found in a volume may be converted into a replica, and returns the snapshot time
+// conversionTime decides whether the data found in a volume may be converted into a copy, and returns the snapshot time
 // to give it. It returns false if the data may not be this cluster's. tasksLeftAt is zero if no task has moved away from
 // this volume.
 func (rep *Replicator) conversionTime(
-	name string, replica replicaInfo, content paths.Content, tasksLeftAt time.Time,
+	name string, volumeCopy copyInfo, content paths.Content, tasksLeftAt time.Time,
 ) (time.Time, bool) {
-	if content == paths.Transferred && replica.isPromotedButUnused(tasksLeftAt) {
-		return replica.snapshotTime, true // the data is still the promoted snapshot
+	if content == paths.Transferred && volumeCopy.isPromotedButUnused(tasksLeftAt) {
+		return volumeCopy.snapshotTime, true // the data is still the promoted snapshot
 	}
 
 	neverPrimary := tasksLeftAt.IsZero()
-	if content == paths.Foreign && !replica.state.Adopting {
+	if content == paths.Foreign && !volumeCopy.state.Adopting {
 		if neverPrimary {
 			return time.Time{}, false // no task can have written the data
 		}
-		if replica.status == complete {
-			return time.Time{}, false // the data appeared after the replica was made
+		if volumeCopy.status == complete {
+			return time.Time{}, false // the data appeared after the copy was made
 		}
 	}
 	if neverPrimary && rep.volumeInfo(name).RestoredPrefix != "" {
@@ -233,34 +233,34 @@ func (rep *Replicator) conversionTime(
 	return tasksLeftAt, true
 }
 
-// replicaInfo is what the disk records about the replica next to a volume.
-type replicaInfo struct {
-	state        replicaState
-	status       replicaStatus
+// copyInfo is what the disk records about the copy next to a volume.
+type copyInfo struct {
+	state        copyState
+	status       copyStatus
 	snapshotTime time.Time
 }
 
-func loadReplicaInfo(parent *paths.Parent) (replicaInfo, error) {
-	state, err := loadReplicaState(parent)
+func loadCopyInfo(parent *paths.Parent) (copyInfo, error) {
+	state, err := loadCopyState(parent)
 	if err != nil {
-		return replicaInfo{}, err
+		return copyInfo{}, err
 	}
 	status, snapshotTime, err := statusOf(parent)
 	if err != nil {
-		return replicaInfo{}, err
+		return copyInfo{}, err
 	}
-	return replicaInfo{state: state, status: status, snapshotTime: snapshotTime}, nil
+	return copyInfo{state: state, status: status, snapshotTime: snapshotTime}, nil
 }
 
-// isPromotedButUnused reports whether the replica was promoted, but no task has started with it.
-func (r replicaInfo) isPromotedButUnused(tasksLeftAt time.Time) bool {
+// isPromotedButUnused reports whether the copy was promoted, but no task has started with it.
+func (r copyInfo) isPromotedButUnused(tasksLeftAt time.Time) bool {
 	return r.status == consumed && tasksLeftAt.Before(r.state.TakenAt)
 }
 
 // refusalError returns the error to wrap when the volume cannot be emptied.
-func (r replicaInfo) refusalError() error {
+func (r copyInfo) refusalError() error {
 	if r.status == complete && !r.state.Adopting {
-		return errReplicaUnusable
+		return errCopyUnusable
 	}
 	return errForeign
 }
@@ -273,11 +273,11 @@ func foreignDataError(refusal error, p *paths.Parent) error {
 	return fmt.Errorf("%w: %s contains other data, which may exist nowhere else (see: orch status)", refusal, filepath.Join(p.Name(), p.Data))
 }
 
-// The errors of a node whose volume cannot have a replica next to it, because of foreign data or a mount. With errReplicaUnusable the
-// node has a complete replica already, which the cluster must go on listing.
+// The errors of a node whose volume cannot have a copy next to it, because of foreign data or a mount. With errCopyUnusable the
+// node has a complete copy already, which the cluster must go on listing.
 var (
-	errForeign         = errors.New("refusing to overwrite the node's volume")
-	errReplicaUnusable = errors.New("the node's copy cannot be used")
+	errForeign      = errors.New("refusing to overwrite the node's volume")
+	errCopyUnusable = errors.New("the node's copy cannot be used")
 )
 
 // IsEmpty reports whether a volume is known to have no data.

@@ -9,8 +9,8 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 )
 
-// UpdateReplicas takes a snapshot of volumes whose primaries this node has, and sends it to their copies on other nodes.
-type UpdateReplicas struct {
+// UpdateCopies takes a snapshot of volumes whose primaries this node has, and sends it to their copies on other nodes.
+type UpdateCopies struct {
 	Volumes  []string // the volumes of one group
 	Jobs     []string // the jobs whose tasks may start on the copies' nodes, which get their images
 	To       []api.NodeID
@@ -26,8 +26,8 @@ type UpdateReplicas struct {
 	Incarnations map[api.NodeID]map[string]int64 // the incarnation of each copy, by node and volume name
 }
 
-// VerifyReplicas asks the listed nodes to check their copies of the volumes against the checksums. It fails if a copy is damaged.
-type VerifyReplicas struct {
+// VerifyCopies asks the listed nodes to check their copies of the volumes against the checksums. It fails if a copy is damaged.
+type VerifyCopies struct {
 	Volumes []string
 	On      []api.NodeID
 }
@@ -40,8 +40,8 @@ type ReadSnapshotTime struct {
 	Damaged      bool      // files of a copy are missing, or known to differ from their checksums
 }
 
-// ReplicaState describes how suitable one node's copies of a volume group are for promotion.
-type ReplicaState struct {
+// CopyState describes how suitable one node's copies of a volume group are for promotion.
+type CopyState struct {
 	SnapshotTime time.Time // the instant of the copies' data, exact to the ms; zero if one is incomplete
 	HasCapacity  bool      // the node has capacity for the group's tasks
 	Damaged      bool      // files are missing, or known to differ from their checksums
@@ -51,24 +51,24 @@ type ReplicaState struct {
 
 // Compare ranks two nodes' copies of the same volumes for a failover. It returns a positive number if a is better, and a
 // negative number if b is. Newer data wins, then a node with capacity for the tasks, then one without their group.
-func (a ReplicaState) Compare(b ReplicaState) int {
+func (a CopyState) Compare(b CopyState) int {
 	if order := cmp.Compare(a.SnapshotTime.UnixMilli(), b.SnapshotTime.UnixMilli()); order != 0 {
 		return order
 	}
 	return cmp.Or(bidding.FalseFirst(a.HasCapacity, b.HasCapacity), bidding.FalseFirst(b.NotApart, a.NotApart))
 }
 
-// AskReplicas asks other nodes for the state of their copies of the volumes.
-type AskReplicas struct {
+// AskCopies asks other nodes for the state of their copies of the volumes.
+type AskCopies struct {
 	Volumes []string
 	At      []api.NodeID
 
-	Found map[api.NodeID]ReplicaState // the state at each node that responded
+	Found map[api.NodeID]CopyState // the state at each node that responded
 }
 
-// PromoteReplicas turns a node's copies of the volumes into plain volumes that tasks can write to, unless they are damaged. It
+// PromoteCopies turns a node's copies of the volumes into plain volumes that tasks can write to, unless they are damaged. It
 // is idempotent.
-type PromoteReplicas struct {
+type PromoteCopies struct {
 	Volumes []string
 	On      api.NodeID // the node with the copies; "" for this node
 	Damaged bool       // a user wants the copies even if they are damaged
@@ -76,7 +76,7 @@ type PromoteReplicas struct {
 	SnapshotTime time.Time // the instant of the promoted data
 }
 
-// PrepareFailover saves the snapshots of this node's copies ahead of a failover, so that [PromoteReplicas] does not have to.
+// PrepareFailover saves the snapshots of this node's copies ahead of a failover, so that [PromoteCopies] does not have to.
 type PrepareFailover struct{ Volumes []string }
 
 // AbandonFailover turns the volumes that this node has promoted for a failover back into the copies that they were, unless the table
@@ -99,7 +99,7 @@ type LeaseRequest struct {
 	Failover bool         `json:"takes,omitempty"` // the sender has a copy, and wants to promote it
 }
 
-// RequestLeases sends lease requests to the listed voters, which respond with [volumes.Manager.Grant].
+// RequestLeases sends lease requests to the listed voters, which respond with [volumes.Planner.Grant].
 type RequestLeases struct {
 	To       []api.NodeID
 	Requests []LeaseRequest

@@ -24,7 +24,7 @@ const ReplaceAfter = 10 * time.Minute
 // The snapshot times are by engine, and may be nil.
 func RankCopies(w *world.World, group record.VolumeGroup, snapshotTimes map[string]time.Time) (engines []string, usableCount int) {
 	for _, name := range group.Volumes {
-		engines = append(engines, w.ReplicaEngines(name)...)
+		engines = append(engines, w.CopyEngines(name)...)
 	}
 
 	isBesideGroup := func(engine string) bool {
@@ -65,7 +65,7 @@ func CanHoldCopy(w *world.World, group record.VolumeGroup, node *world.Node) boo
 // WhyCannotRunWriters returns why the node could not run one of the group's writers after a
 // failover, or nil.
 func WhyCannotRunWriters(w *world.World, group record.VolumeGroup, node *world.Node) *reason.Reason {
-	for _, key := range Replicas(w).WriterSlots(group) {
+	for _, key := range Copies(w).WriterSlots(group) {
 		why := w.WhyCannotRun(node, w.Index.Job(key.Job))
 		if why.Is(reason.VersionTooOld) {
 			return reason.New(reason.UpgradeToRun, w.NameOf(node.ID), key.Job)

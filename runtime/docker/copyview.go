@@ -12,9 +12,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// mountReplicaViews mounts read-only views of the volume replicas that a task reads, after spec.View has made them. An exited container
+// mountCopyViews mounts read-only views of the volume copies that a task reads, after spec.View has made them. An exited container
 // that starts again has these mounts already, and finds new views in the same directories.
-func (p *plan) mountReplicaViews(ctx context.Context, spec runtime.Spec) error {
+func (p *plan) mountCopyViews(ctx context.Context, spec runtime.Spec) error {
 	if !slices.ContainsFunc(spec.Access.Volumes, api.Volume.OfCopy) {
 		return nil
 	}

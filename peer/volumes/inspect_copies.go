@@ -15,9 +15,9 @@ const (
 	recheckPauseFactor  = 20               // rechecking a damaged copy takes at most 1/recheckPauseFactor of the time
 )
 
-// A cachedReplica is what the inspector remembers of one copy on this node.
-type cachedReplica struct {
-	alerts.Replica
+// A cachedCopy is what the inspector remembers of one copy on this node.
+type cachedCopy struct {
+	alerts.Copy
 	firstSeen time.Time // when the current snapshot was first seen; zero before the first read
 	nextCheck time.Time // when the next check for damage is due
 }
@@ -30,27 +30,27 @@ func (in *inspector) scheduleDamageCheck(volume string) {
 	in.suspects = append(in.suspects, volume)
 }
 
-// inspectReplicas inspects the volume copies on this node, updates the cache, and returns the problems found. A copy that cannot be read
+// inspectCopies inspects the volume copies on this node, updates the cache, and returns the problems found. A copy that cannot be read
 // keeps its cached state, so it is eventually reported as stale.
-func (in *inspector) inspectReplicas(ctx context.Context, w *world.World, cache map[string]*cachedReplica) []alerts.Condition {
+func (in *inspector) inspectCopies(ctx context.Context, w *world.World, cache map[string]*cachedCopy) []alerts.Condition {
 	suspects := in.takeSuspects()
 
 	// Forget the copies that this node no longer holds.
 	for name := range cache {
-		if !w.Index.HasReplica(name, w.Engine) {
+		if !w.Index.HasCopy(name, w.Engine) {
 			delete(cache, name)
 		}
 	}
 
-	copies := map[string]alerts.Replica{}
+	copies := map[string]alerts.Copy{}
 	writers := map[string]string{}
 	for name := range w.Index.Volumes {
-		if !w.Index.HasReplica(name, w.Engine) {
+		if !w.Index.HasCopy(name, w.Engine) {
 			continue
 		}
 
 		if cache[name] == nil {
-			cache[name] = &cachedReplica{}
+			cache[name] = &cachedCopy{}
 		}
 		entry := cache[name]
 
@@ -59,18 +59,18 @@ func (in *inspector) inspectReplicas(ctx context.Context, w *world.World, cache 
 			entry.nextCheck = time.Time{}
 		}
 
-		in.refreshReplica(ctx, name, entry)
-		copies[name] = entry.Replica
+		in.refreshCopy(ctx, name, entry)
+		copies[name] = entry.Copy
 		writers[name] = entry.Writer
 	}
 
 	// Tell the core which copies are in use by containers, since that blocks a failover.
 	in.setBlocked(writers)
-	return alerts.ReplicaConditions(w, copies)
+	return alerts.CopyConditions(w, copies)
 }
 
-// refreshReplica updates the cached entry for the local copy of a volume: its snapshot time, writer, damage and age.
-func (in *inspector) refreshReplica(ctx context.Context, volume string, entry *cachedReplica) {
+// refreshCopy updates the cached entry for the local copy of a volume: its snapshot time, writer, damage and age.
+func (in *inspector) refreshCopy(ctx context.Context, volume string, entry *cachedCopy) {
 	ctx, cancel := context.WithTimeout(ctx, engineWait)
 	defer cancel()
 
@@ -96,7 +96,7 @@ func (in *inspector) firstWriter(ctx context.Context, volume string) string {
 }
 
 // checkDamageIfDue checks the local copy of a volume for damage if that check is due, and schedules the next check.
-func (in *inspector) checkDamageIfDue(ctx context.Context, volume string, entry *cachedReplica) {
+func (in *inspector) checkDamageIfDue(ctx context.Context, volume string, entry *cachedCopy) {
 	began := time.Now()
 	if began.Before(entry.nextCheck) {
 		return
@@ -116,7 +116,7 @@ func (in *inspector) checkDamageIfDue(ctx context.Context, volume string, entry 
 }
 
 // noteSnapshot records the copy's snapshot time, and the time from which its age is measured.
-func (r *cachedReplica) noteSnapshot(snapshotTime, now time.Time) {
+func (r *cachedCopy) noteSnapshot(snapshotTime, now time.Time) {
 	isFirstRead := r.firstSeen.IsZero()
 	if isFirstRead {
 		// Count the age that the snapshot already has, so that a restart does not make an old copy look new.

@@ -10,16 +10,16 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-// Replicas says which nodes have copies of the volumes in one volume group.
-type Replicas struct {
+// Copies says which nodes have copies of the volumes in one volume group.
+type Copies struct {
 	Volumes []string     // the names of the group's volumes that have data
 	Nodes   []api.NodeID // the nodes with a copy of at least one of the volumes, sorted
 	Primary api.NodeID   // the node with the first primary that has copies; "" if there is none, or one is unreachable
 }
 
-// ReplicasOf returns the nodes that keep copies of a task's volumes, or nil if there are none. It includes all volumes
+// CopiesOf returns the nodes that keep copies of a task's volumes, or nil if there are none. It includes all volumes
 // that must stay on the same node as the task, see [World.VolumeGroupOf].
-func (w *World) ReplicasOf(key record.SlotKey) *Replicas {
+func (w *World) CopiesOf(key record.SlotKey) *Copies {
 	if w.Index == nil || w.Volumes == nil {
 		return nil
 	}
@@ -28,7 +28,7 @@ func (w *World) ReplicasOf(key record.SlotKey) *Replicas {
 	var nodes []api.NodeID
 	for _, name := range names {
 		for _, volume := range w.Volumes(name) {
-			if volume.Replica {
+			if volume.Copy {
 				nodes = append(nodes, w.NodeOfVolume(volume))
 			}
 		}
@@ -38,7 +38,7 @@ func (w *World) ReplicasOf(key record.SlotKey) *Replicas {
 	}
 
 	slices.Sort(nodes)
-	return &Replicas{
+	return &Copies{
 		Volumes: names,
 		Nodes:   slices.Compact(nodes),
 		Primary: firstPrimaryNode(w, names),
@@ -55,7 +55,7 @@ func firstPrimaryNode(w *World, names []string) api.NodeID {
 		if primary == nil || w.LacksPrimary(name) {
 			continue
 		}
-		if len(w.ReplicaEngines(name)) == 0 {
+		if len(w.CopyEngines(name)) == 0 {
 			continue
 		}
 
@@ -69,11 +69,11 @@ func firstPrimaryNode(w *World, names []string) api.NodeID {
 	return first
 }
 
-// ReplicaNodes lists the nodes that have a copy of the named volume.
-func (w *World) ReplicaNodes(name string) []*Node {
+// CopyNodes lists the nodes that have a copy of the named volume.
+func (w *World) CopyNodes(name string) []*Node {
 	var nodes []*Node
 	for _, volume := range w.Volumes(name) {
-		if !volume.Replica {
+		if !volume.Copy {
 			continue
 		}
 		if node := w.NodeOfEngine(volume.Key.Engine); node != nil {
@@ -92,7 +92,7 @@ func (w *World) WhyCopiesExcludeNode(job *record.Job, key record.SlotKey, id api
 
 	// A task that reads copies, such as a backup job, needs them on its node. See [api.Volume.OfCopy].
 	for _, name := range job.Spec.CopiesRead(key.Slot) {
-		if why := w.WhyLacksReplica(name, id); why != nil {
+		if why := w.WhyLacksCopy(name, id); why != nil {
 			return why
 		}
 	}
@@ -117,7 +117,7 @@ func (w *World) whyWouldWriteToCopy(job *record.Job, key record.SlotKey, id api.
 		// Most mounts make the task run where the live data is. Only temporary volumes and those of global jobs do not.
 		tiedToPrimary := slices.Contains(job.Spec.BindingVolumes(key.Slot), name)
 		if !tiedToPrimary {
-			return reason.New(reason.WritesToReplica, name)
+			return reason.New(reason.WritesToCopy, name)
 		}
 	}
 	return nil
@@ -125,15 +125,15 @@ func (w *World) whyWouldWriteToCopy(job *record.Job, key record.SlotKey, id api.
 
 // hasCopyOn reports whether the node has a copy of the named volume.
 func hasCopyOn(w *World, name string, id api.NodeID) bool {
-	return slices.ContainsFunc(w.ReplicaNodes(name), func(node *Node) bool { return node.ID == id })
+	return slices.ContainsFunc(w.CopyNodes(name), func(node *Node) bool { return node.ID == id })
 }
 
-// WhyLacksReplica returns a reason if the node has no copy of the named volume, or nil if it has one.
-func (w *World) WhyLacksReplica(name string, id api.NodeID) *reason.Reason {
+// WhyLacksCopy returns a reason if the node has no copy of the named volume, or nil if it has one.
+func (w *World) WhyLacksCopy(name string, id api.NodeID) *reason.Reason {
 	if hasCopyOn(w, name, id) {
 		return nil
 	}
-	return reason.New(reason.NoReplicaHere, name)
+	return reason.New(reason.NoCopyHere, name)
 }
 
 // whyCopiesExcludeAllSlots returns a reason if [World.WhyCopiesExcludeNode] rules out the node for all of the given slots. It
@@ -242,11 +242,11 @@ func primaryNodeName(w *World, primary *record.Volume) string {
 	return w.NameOf(w.NodeOfVolume(primary))
 }
 
-// ReplicaEngines lists the engines with a copy of the named volume, sorted.
-func (w *World) ReplicaEngines(name string) []string {
+// CopyEngines lists the engines with a copy of the named volume, sorted.
+func (w *World) CopyEngines(name string) []string {
 	var engines []string
 	for _, volume := range w.Index.Volumes[name] {
-		if volume.IsReplica() {
+		if volume.IsCopy() {
 			engines = append(engines, volume.Key.Engine)
 		}
 	}

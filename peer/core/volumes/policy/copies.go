@@ -12,10 +12,10 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// ReplicaRules decide how many copies a volume is to have, which volumes are replicated together, and when a copy may
+// CopyRules decide how many copies a volume is to have, which volumes are replicated together, and when a copy may
 // be read.
-type ReplicaRules struct {
-	facts         replicaFacts
+type CopyRules struct {
+	facts         copyFacts
 	index         *index.Index
 	self          api.NodeID
 	now           time.Time
@@ -23,8 +23,8 @@ type ReplicaRules struct {
 	volumeRecords func(string) []*record.Volume
 }
 
-// replicaFacts is the part of [world.World] that [ReplicaRules] use.
-type replicaFacts interface {
+// copyFacts is the part of [world.World] that [CopyRules] use.
+type copyFacts interface {
 	VolumeGroupOf(first record.SlotKey) (group record.VolumeGroup)
 	IsActiveOn(k record.SlotKey, engine string) bool
 	IsReachable(v *record.Volume) bool
@@ -33,13 +33,13 @@ type replicaFacts interface {
 	NameOf(id api.NodeID) string
 	NodesWithVolume(v *record.Volume) (out []api.NodeID)
 	PrimaryOf(name string) *record.Volume
-	ReplicaEngines(name string) (engines []string)
-	ReplicaNodes(name string) (out []*world.Node)
+	CopyEngines(name string) (engines []string)
+	CopyNodes(name string) (out []*world.Node)
 }
 
-// Replicas returns the ReplicaRules for the given view of the cluster.
-func Replicas(w *world.World) ReplicaRules {
-	return ReplicaRules{
+// Copies returns the CopyRules for the given view of the cluster.
+func Copies(w *world.World) CopyRules {
+	return CopyRules{
 		facts:         w,
 		index:         w.Index,
 		self:          w.Self,
@@ -54,7 +54,7 @@ const slowUpdateGrace = time.Hour
 
 // isReplicationHealthy reports whether the primary is known to replicate without errors. Errors are reported in the
 // records of its running tasks, so it returns false if no task is running.
-func (r ReplicaRules) isReplicationHealthy(primary *record.Volume, demand record.ReplicaDemand) bool {
+func (r CopyRules) isReplicationHealthy(primary *record.Volume, demand record.CopyDemand) bool {
 	// Settings that an earlier release has stored end with the last job that requests copies.
 	if len(demand.Requests) == 0 && !primary.CopyDemand.OutlastsJobs() {
 		return false
@@ -76,13 +76,13 @@ func (r ReplicaRules) isReplicationHealthy(primary *record.Volume, demand record
 // WhyTooOld keeps tasks from reading a stale copy of a volume. It returns a reason if the copy's snapshot is too old,
 // and otherwise nil. Any age is accepted while the primary is unreachable or has lost the volume, because no newer data
 // is available.
-func (r ReplicaRules) WhyTooOld(name string, snapshot time.Time) *reason.Reason {
+func (r CopyRules) WhyTooOld(name string, snapshot time.Time) *reason.Reason {
 	if !r.CanUpdate(name) {
 		return nil
 	}
 
 	demand, _ := r.DemandOf(name)
-	overdue := r.now.Sub(snapshot) - demand.MaxReplicaAge()
+	overdue := r.now.Sub(snapshot) - demand.MaxCopyAge()
 	if overdue <= 0 {
 		return nil
 	}
@@ -96,7 +96,7 @@ func (r ReplicaRules) WhyTooOld(name string, snapshot time.Time) *reason.Reason 
 }
 
 // CanUpdate reports whether copies of the named volume can be updated: its primary is reachable and has not lost its data.
-func (r ReplicaRules) CanUpdate(name string) bool {
+func (r CopyRules) CanUpdate(name string) bool {
 	primary := r.facts.PrimaryOf(name)
 	if primary == nil || primary.Lost || r.facts.LacksPrimary(name) {
 		return false
@@ -106,7 +106,7 @@ func (r ReplicaRules) CanUpdate(name string) bool {
 
 // ReplicationError returns the current replication error of the named volume, or "". The primary's node stores the error
 // in the assignments of the tasks that mount the volume.
-func (r ReplicaRules) ReplicationError(name string) string {
+func (r CopyRules) ReplicationError(name string) string {
 	primary := r.facts.PrimaryOf(name)
 	if primary == nil || r.WantedCopies(name) == 0 {
 		return ""
@@ -131,23 +131,23 @@ func (r ReplicaRules) ReplicationError(name string) string {
 	return ""
 }
 
-// CheckReplicas returns an [action.ElsewhereError] unless this node has the volume copies that the slot reads.
-func (r ReplicaRules) CheckReplicas(key record.SlotKey) error {
+// CheckCopies returns an [action.ElsewhereError] unless this node has the volume copies that the slot reads.
+func (r CopyRules) CheckCopies(key record.SlotKey) error {
 	if why := r.facts.WhyCopiesExcludeNode(r.index.Job(key.Job), key, r.self); why != nil {
 		return action.ElsewhereError{Why: why}
 	}
 	return nil
 }
 
-// WhyNoReplica explains why a task that mounts a volume's read-only copy cannot start: no live node has a copy. The
+// WhyNoCopy explains why a task that mounts a volume's read-only copy cannot start: no live node has a copy. The
 // explanation includes a remedy. It returns nil if all copies that the task needs are available.
-func (r ReplicaRules) WhyNoReplica(job *record.Job, key record.SlotKey) *reason.Reason {
+func (r CopyRules) WhyNoCopy(job *record.Job, key record.SlotKey) *reason.Reason {
 	if r.volumeRecords == nil || r.index == nil {
 		return nil
 	}
 
 	for _, name := range job.Spec.CopiesRead(key.Slot) {
-		nodes := r.facts.ReplicaNodes(name)
+		nodes := r.facts.CopyNodes(name)
 		if len(nodes) == 0 {
 			return r.whyNotCopied(name)
 		}
@@ -158,26 +158,26 @@ func (r ReplicaRules) WhyNoReplica(job *record.Job, key record.SlotKey) *reason.
 		// All nodes with a copy are down. Name the first.
 		node := nodes[0]
 		since := node.AbsentSince.UTC().Format(time.RFC3339)
-		return reason.New(reason.ReplicaUnreachableSince, name, r.facts.NameOf(node.ID), since)
+		return reason.New(reason.CopyUnreachableSince, name, r.facts.NameOf(node.ID), since)
 	}
 	return nil
 }
 
 // whyNotCopied explains why no node has a copy of the named volume.
-func (r ReplicaRules) whyNotCopied(name string) *reason.Reason {
+func (r CopyRules) whyNotCopied(name string) *reason.Reason {
 	jobs := r.index.JobsMounting(name)
 	for _, job := range jobs {
 		if r.index.Job(job).Spec.Copies > 0 {
-			return reason.New(reason.ReplicaPending, name, job, r.ReplicationError(name))
+			return reason.New(reason.CopyPending, name, job, r.ReplicationError(name))
 		}
 	}
 
 	// No job requests copies.
 	if len(jobs) > 0 {
-		return reason.New(reason.NoReplicas, name, reason.JobToUpdate(jobs))
+		return reason.New(reason.NoCopies, name, reason.JobToUpdate(jobs))
 	}
 	if len(r.volumeRecords(name)) > 0 {
-		return reason.New(reason.ReplicasUnwanted, name)
+		return reason.New(reason.CopiesUnwanted, name)
 	}
 	return reason.New(reason.NoSuchVolume, name)
 }
@@ -192,16 +192,16 @@ func QuorumSize(voters, remaining int, failover bool) int {
 }
 
 // IsUsed reports whether the volume record describes data that tasks mount, as opposed to a copy or outdated data.
-func (r ReplicaRules) IsUsed(volume *record.Volume) bool {
+func (r CopyRules) IsUsed(volume *record.Volume) bool {
 	if volume == r.facts.PrimaryOf(volume.Key.Name) || volume.OnNetworkStorage {
 		return true
 	}
-	return !volume.IsReplica() && r.index.IsMountedByGlobalJob(volume.Key.Name)
+	return !volume.IsCopy() && r.index.IsMountedByGlobalJob(volume.Key.Name)
 }
 
 // HasLateWrites reports whether the volume is a former primary that may contain writes which the current primary lacks.
 // If the volume is now a copy, pass the snapshot time that its node reports, or nil if the node does not respond.
-func (r ReplicaRules) HasLateWrites(volume *record.Volume, snapshot *time.Time) bool {
+func (r CopyRules) HasLateWrites(volume *record.Volume, snapshot *time.Time) bool {
 	switch volume.Role() {
 	case record.RoleDiverged:
 		return snapshot == nil || volume.MayHaveLateWrites(snapshot)

@@ -13,7 +13,7 @@ import (
 //
 // The second result reports that a user has lowered that number, and the primary has not acted on it yet. Only then may
 // the primary delete copies, because each copy has a snapshot history that exists nowhere else.
-func (r ReplicaRules) DemandOf(name string) (record.ReplicaDemand, bool) {
+func (r CopyRules) DemandOf(name string) (record.CopyDemand, bool) {
 	recorded := r.recordedDemand(name)
 	jobs := r.requestingJobs(name)
 	demand, lowered := r.mergeDemand(name, jobs, recorded)
@@ -42,7 +42,7 @@ func onlyReads(job *record.Job, volume string) bool {
 
 // withoutReaders returns a volume's recorded replication settings, minus the copies requested by jobs that only read
 // the volume.
-func (r ReplicaRules) withoutReaders(name string, recorded record.ReplicaDemand) record.ReplicaDemand {
+func (r CopyRules) withoutReaders(name string, recorded record.CopyDemand) record.CopyDemand {
 	fromReader := func(request record.Ask) bool { return onlyReads(r.index.Job(request.Job), name) }
 
 	demand := recorded
@@ -52,12 +52,12 @@ func (r ReplicaRules) withoutReaders(name string, recorded record.ReplicaDemand)
 }
 
 // mergeDemand computes a volume's replication settings from the stored ones and from what the jobs request now. The
-// second result reports whether a user has lowered the number of copies, see [ReplicaRules.DemandOf].
-func (r ReplicaRules) mergeDemand(name string, jobs []*record.Job, stored record.ReplicaDemand) (record.ReplicaDemand, bool) {
+// second result reports whether a user has lowered the number of copies, see [CopyRules.DemandOf].
+func (r CopyRules) mergeDemand(name string, jobs []*record.Job, stored record.CopyDemand) (record.CopyDemand, bool) {
 	// Timing that no job sets falls back to the stored value, and then to the default.
 	demand := strictestDemand(jobs)
-	demand.Interval = cmp.Or(demand.Interval, stored.Interval, replicaDefaults.CopyEvery)
-	demand.MaxPause = cmp.Or(demand.MaxPause, stored.MaxPause, replicaDefaults.MaxPause)
+	demand.Interval = cmp.Or(demand.Interval, stored.Interval, copyDefaults.CopyEvery)
+	demand.MaxPause = cmp.Or(demand.MaxPause, stored.MaxPause, copyDefaults.MaxPause)
 	demand.Group = stored.Group
 	if demand.Count >= stored.Count {
 		return demand, false
@@ -79,7 +79,7 @@ func (r ReplicaRules) mergeDemand(name string, jobs []*record.Job, stored record
 }
 
 // anyRequestLowered reports whether a user has lowered one of the stored requests for copies of the volume.
-func (r ReplicaRules) anyRequestLowered(volume string, stored []record.Ask) bool {
+func (r CopyRules) anyRequestLowered(volume string, stored []record.Ask) bool {
 	for _, request := range stored {
 		if hasLoweredRequest(r.index.Job(request.Job), request, volume) {
 			return true
@@ -89,7 +89,7 @@ func (r ReplicaRules) anyRequestLowered(volume string, stored []record.Ask) bool
 }
 
 // hasNewRequest reports whether one of the current requests for copies was made by a user and is not stored yet.
-func (r ReplicaRules) hasNewRequest(volume string, current, stored []record.Ask) bool {
+func (r CopyRules) hasNewRequest(volume string, current, stored []record.Ask) bool {
 	for _, request := range current {
 		isStored := slices.ContainsFunc(stored, func(other record.Ask) bool {
 			return other.Job == request.Job && other.Count == request.Count
@@ -108,11 +108,11 @@ func setsCopyCount(job *record.Job, volume string) bool {
 	return job.Rollback == nil && !predatesMount
 }
 
-// replicaDefaults holds the default replication timing, for jobs that specify only a number of copies.
-var replicaDefaults = api.Job{Copies: 1}.Spec()
+// copyDefaults holds the default replication timing, for jobs that specify only a number of copies.
+var copyDefaults = api.Job{Copies: 1}.Spec()
 
 // WantedCopies returns how many copies a group of volumes should have, which is the highest number wanted for any of them.
-func (r ReplicaRules) WantedCopies(volumes ...string) (count int) {
+func (r CopyRules) WantedCopies(volumes ...string) (count int) {
 	for _, name := range volumes {
 		d, _ := r.DemandOf(name)
 		count = max(count, d.Count)
@@ -121,7 +121,7 @@ func (r ReplicaRules) WantedCopies(volumes ...string) (count int) {
 }
 
 // requestingJobs lists the jobs that ask for copies of the named volume now, sorted.
-func (r ReplicaRules) requestingJobs(name string) []*record.Job {
+func (r CopyRules) requestingJobs(name string) []*record.Job {
 	var jobs []*record.Job
 	for _, jobName := range r.index.JobsMounting(name) {
 		job := r.index.Job(jobName)
@@ -134,8 +134,8 @@ func (r ReplicaRules) requestingJobs(name string) []*record.Job {
 
 // strictestDemand combines the jobs' replication settings, taking the most copies, the shortest interval and the
 // shortest allowed pause.
-func strictestDemand(jobs []*record.Job) record.ReplicaDemand {
-	var demand record.ReplicaDemand
+func strictestDemand(jobs []*record.Job) record.CopyDemand {
+	var demand record.CopyDemand
 	for _, job := range jobs {
 		request := record.Ask{Job: job.Spec.Name, Incarnation: job.Incarnation(), Count: job.Spec.Copies}
 		demand.Requests = append(demand.Requests, request)
@@ -155,11 +155,11 @@ func strictestDemand(jobs []*record.Job) record.ReplicaDemand {
 
 // recordedDemand returns the replication settings recorded on the named volume's primary. Records that earlier releases have
 // stored lack them if no job requested copies. The volume then keeps its current number of copies.
-func (r ReplicaRules) recordedDemand(name string) record.ReplicaDemand {
+func (r CopyRules) recordedDemand(name string) record.CopyDemand {
 	if primary := r.facts.PrimaryOf(name); primary != nil && primary.CopyDemand != nil {
 		return *primary.CopyDemand
 	}
-	return record.ReplicaDemand{Ask: record.Ask{Count: len(r.facts.ReplicaEngines(name))}}
+	return record.CopyDemand{Ask: record.Ask{Count: len(r.facts.CopyEngines(name))}}
 }
 
 // hasLoweredRequest reports whether a user has edited the job to request fewer copies of the volume than in its earlier
@@ -196,10 +196,10 @@ func madeRequest(job *record.Job, request record.Ask) bool {
 
 // countAfterRemovals returns how many copies of a volume to maintain. That is normally the wanted number. If a user has
 // removed copies, it is the number that remain, so that they are not recreated.
-func (r ReplicaRules) countAfterRemovals(name string, wanted int) int {
+func (r CopyRules) countAfterRemovals(name string, wanted int) int {
 	remaining := 0
 	for _, volume := range r.index.Volumes[name] {
-		if volume.IsReplica() || volume.AwaitsDemotion {
+		if volume.IsCopy() || volume.AwaitsDemotion {
 			remaining++
 		}
 	}
@@ -211,9 +211,9 @@ func (r ReplicaRules) countAfterRemovals(name string, wanted int) int {
 }
 
 // userRemovedCopy reports whether a user has removed a copy of the named volume.
-func (r ReplicaRules) userRemovedCopy(name string) bool {
+func (r CopyRules) userRemovedCopy(name string) bool {
 	for key, volume := range r.index.VolumeRecords {
-		if key.Name != name || !volume.Replica {
+		if key.Name != name || !volume.Copy {
 			continue
 		}
 

@@ -14,31 +14,31 @@ import (
 	"github.com/exitae337/orchestergo/api"
 )
 
-// A service can mount a replica of a volume, as in pgdata@copy:/data:ro. For compose-go, that is a volume that nobody has declared. So
+// A service can mount a copy of a volume, as in pgdata@copy:/data:ro. For compose-go, that is a volume that nobody has declared. So
 // its consistency check is put off until @copy has been cut from the names.
 
-// replicaMount matches a mount of a replica of a volume, NAME@copy, in the short syntax or as the source of the long one.
-var replicaMount = regexp.MustCompile(`^[a-zA-Z0-9._-]+` + api.CopyMark + `(:|$)`)
+// copyMount matches a mount of a copy of a volume, NAME@copy, in the short syntax or as the source of the long one.
+var copyMount = regexp.MustCompile(`^[a-zA-Z0-9._-]+` + api.CopyMark + `(:|$)`)
 
-// typeReplica is the type that a mount NAME@copy gets in the loaded project. Compose has no type for a replica.
-const typeReplica = "copy"
+// typeCopy is the type that a mount NAME@copy gets in the loaded project. Compose has no type for a copy.
+const typeCopy = "copy"
 
-// allowReplicaMounts is an option of compose-go that skips its consistency check if a file has a mount NAME@copy.
-func allowReplicaMounts(o *loader.Options) {
+// allowCopyMounts is an option of compose-go that skips its consistency check if a file has a mount NAME@copy.
+func allowCopyMounts(o *loader.Options) {
 	if o.Interpolate == nil { // the files are not read yet
 		return
 	}
 	substitute := o.Interpolate.Substitute
 	o.Interpolate.Substitute = func(text string, values template.Mapping) (string, error) {
 		text, err := substitute(text, values)
-		o.SkipConsistencyCheck = o.SkipConsistencyCheck || replicaMount.MatchString(text)
+		o.SkipConsistencyCheck = o.SkipConsistencyCheck || copyMount.MatchString(text)
 		return text, err
 	}
 }
 
-// resolveReplicaMounts turns each mount NAME@copy into one of NAME with the type typeReplica. If there are any, it runs the
+// resolveCopyMounts turns each mount NAME@copy into one of NAME with the type typeCopy. If there are any, it runs the
 // consistency check of compose-go that the first loading has skipped.
-func (p *Project) resolveReplicaMounts(ctx context.Context) error {
+func (p *Project) resolveCopyMounts(ctx context.Context) error {
 	var lists [][]types.ServiceVolumeConfig
 	for _, s := range p.AllServices() { // a mount in a disabled service has put off the check too
 		lists = append(lists, s.Volumes)
@@ -71,13 +71,13 @@ func (p *Project) resolveReplicaMounts(ctx context.Context) error {
 		o.SetProjectName(p.Name, true)
 	})
 	for _, v := range found {
-		v.Type = typeReplica
+		v.Type = typeCopy
 	}
 	return err
 }
 
-// mountReplica gives the job c, a mount of a replica of a volume, and refuses it unless it is read-only.
-func (p part) mountReplica(at []string, c types.ServiceVolumeConfig) {
+// mountCopy gives the job c, a mount of a copy of a volume, and refuses it unless it is read-only.
+func (p part) mountCopy(at []string, c types.ServiceVolumeConfig) {
 	v := api.Volume{Type: "copy", Source: cmp.Or(p.Project.Volumes[c.Source].Name, c.Source), Target: path.Clean(c.Target), ReadOnly: true}
 	if !c.ReadOnly {
 		p.refuse(at, "a copy must be mounted read-only: use %s%s:%s:ro, or read_only: true", c.Source, api.CopyMark, v.Target)

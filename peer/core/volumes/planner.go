@@ -17,7 +17,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// Host is what a [Manager] needs of the node that it belongs to. Its methods are called only while the node calls the Manager or resumes
+// Host is what a [Planner] needs of the node that it belongs to. Its methods are called only while the node calls the Planner or resumes
 // one of its flows.
 type Host interface {
 	// World returns what the node knows now. The result is valid until the next write.
@@ -56,19 +56,19 @@ type Host interface {
 	Stop(f *flow.Flow, container action.Container) error
 }
 
-// Config is the configuration of a [Manager].
+// Config is the configuration of a [Planner].
 type Config struct {
 	Self    api.NodeID
 	Name    string    // the name of the node
 	Started time.Time // when this boot began
 	Writer  record.Writer
-	Index   *index.Index // the node's own, which the Manager only reads
+	Index   *index.Index // the node's own, which the Planner only reads
 	Log     logrus.FieldLogger
 }
 
-// A Manager makes the decisions about one node's named volumes. It migrates and replicates the node's primaries, renews their leases,
+// A Planner makes the decisions about one node's named volumes. It migrates and replicates the node's primaries, renews their leases,
 // promotes copies, demotes former primaries, and deletes removed volumes. It is not safe for concurrent use.
-type Manager struct {
+type Planner struct {
 	host    Host
 	self    api.NodeID
 	name    string
@@ -86,7 +86,7 @@ type Manager struct {
 
 	replications          map[string]*replication   // by the first volume of a group: the state of its replication
 	newerCopies           map[record.VolumeKey]bool // the copies with data that this node never sent; by volume, since groups change
-	replicaCheckAt        time.Time                 // when to check the copies again
+	copyCheckAt           time.Time                 // when to check the copies again
 	snapshotTimePublished map[string]bool           // the first volumes of groups whose copies here have their snapshot time in the table
 
 	grantsIssued          map[string]issuedGrant                  // by volume: the lease that this node has granted as a voter
@@ -105,9 +105,9 @@ type Manager struct {
 	demoteAt    map[string]time.Time // by volume: this node does not try to demote it before that time
 }
 
-// New returns the Manager of a node that has just started.
-func New(cfg Config, host Host) *Manager {
-	return &Manager{
+// New returns the Planner of a node that has just started.
+func New(cfg Config, host Host) *Planner {
+	return &Planner{
 		host:                  host,
 		self:                  cfg.Self,
 		name:                  cfg.Name,
@@ -133,66 +133,66 @@ func New(cfg Config, host Host) *Manager {
 }
 
 // SetEngine sets the id of the node's container engine. The id is "" while it is unknown.
-func (m *Manager) SetEngine(id string) { m.engine = id }
+func (p *Planner) SetEngine(id string) { p.engine = id }
 
 // NoteStall forgets the grants that this node has received, since the agent's process has not run for a while and they may have expired.
-func (m *Manager) NoteStall(now time.Time) {
-	m.collectingGrantsSince = now
-	clear(m.grantsReceived)
+func (p *Planner) NoteStall(now time.Time) {
+	p.collectingGrantsSince = now
+	clear(p.grantsReceived)
 }
 
 // Reconcile returns the actions that the node should take for its volumes now. Before the next call, the caller must execute each action
-// with the flow that [Manager.Flow] returns for it.
-func (m *Manager) Reconcile(w *world.World) []action.Action {
-	m.recordMissedAnonymous(w.Now)
-	m.recordStaleWrites(w)
-	m.fillInMissingOrigins(w)
-	m.recordUses(w)
-	m.recordImagesInPins(w)
+// with the flow that [Planner.Flow] returns for it.
+func (p *Planner) Reconcile(w *world.World) []action.Action {
+	p.recordMissedAnonymous(w.Now)
+	p.recordStaleWrites(w)
+	p.fillInMissingOrigins(w)
+	p.recordUses(w)
+	p.recordImagesInPins(w)
 
 	return slices.Concat(
-		m.dueDiscards(w.Now),
-		m.dueMigrations(w),
-		m.dueReplicaActions(w),
-		m.dueRenewal(w),
-		m.dueFenceUpdates(w),
-		m.duePromotions(w),
-		m.dueDemotions(w),
+		p.dueDiscards(w.Now),
+		p.dueMigrations(w),
+		p.dueCopyActions(w),
+		p.dueRenewal(w),
+		p.dueFenceUpdates(w),
+		p.duePromotions(w),
+		p.dueDemotions(w),
 	)
 }
 
 // Flow returns the flow that executes an action of Reconcile, or nil for any other action.
-func (m *Manager) Flow(a action.Action) *flow.Flow {
+func (p *Planner) Flow(a action.Action) *flow.Flow {
 	switch a := a.(type) {
 	case action.Migrate:
-		return m.migrationFlow(a)
+		return p.migrationFlow(a)
 	case action.Replicate:
-		return m.replicationFlow(a)
+		return p.replicationFlow(a)
 	case action.RecordSnapshotTime:
-		return m.flow(func(f *volumeFlow) { f.recordSnapshotTime(a) })
+		return p.flow(func(f *volumeFlow) { f.recordSnapshotTime(a) })
 	case action.RenewLeases:
-		return m.renewalFlow()
+		return p.renewalFlow()
 	case action.ExtendLeases:
-		return m.fenceUpdateFlow(a)
+		return p.fenceUpdateFlow(a)
 	case action.Demote:
-		return m.demotionFlow(a)
+		return p.demotionFlow(a)
 	case action.Promote:
-		return m.promotionFlow(a)
+		return p.promotionFlow(a)
 	case action.Discard:
-		return m.flow(func(f *volumeFlow) { f.discard(a) })
+		return p.flow(func(f *volumeFlow) { f.discard(a) })
 	}
 	return nil
 }
 
-// A volumeFlow is a flow together with the Manager that it works for.
+// A volumeFlow is a flow together with the Planner that it works for.
 type volumeFlow struct {
 	*flow.Flow
-	m *Manager
+	p *Planner
 }
 
 // flow returns a new flow that runs body.
-func (m *Manager) flow(body func(*volumeFlow)) *flow.Flow {
-	return m.host.NewFlow(func(f *flow.Flow) { body(&volumeFlow{f, m}) })
+func (p *Planner) flow(body func(*volumeFlow)) *flow.Flow {
+	return p.host.NewFlow(func(f *flow.Flow) { body(&volumeFlow{f, p}) })
 }
 
 // Waits of flows that poll for a condition.
@@ -205,24 +205,24 @@ const (
 const maxStatusText = 600
 
 // OwnRecord returns the record of a volume on this node's engine, or nil. It must not be changed.
-func (m *Manager) OwnRecord(volume string) *record.Volume {
-	return m.index.Volume(record.VolumeKey{Name: volume, Engine: m.engine})
+func (p *Planner) OwnRecord(volume string) *record.Volume {
+	return p.index.Volume(record.VolumeKey{Name: volume, Engine: p.engine})
 }
 
 // primaryOf returns the record of a volume's primary, or nil. It must not be changed.
-func (m *Manager) primaryOf(volume string) *record.Volume {
-	return record.PrimaryOf(m.index.Volumes[volume])
+func (p *Planner) primaryOf(volume string) *record.Volume {
+	return record.PrimaryOf(p.index.Volumes[volume])
 }
 
 // isLocal reports whether the volume, which may be nil, is on this node's engine.
-func (m *Manager) isLocal(volume *record.Volume) bool {
-	return volume != nil && volume.Key.Engine == m.engine
+func (p *Planner) isLocal(volume *record.Volume) bool {
+	return volume != nil && volume.Key.Engine == p.engine
 }
 
 // Term returns a token for the term of a volume's primary, like a term in Raft: it differs after each move and failover. It is "" if
 // the volume has no primary.
-func (m *Manager) Term(volume string) string {
-	primary := m.primaryOf(volume)
+func (p *Planner) Term(volume string) string {
+	primary := p.primaryOf(volume)
 	if primary == nil {
 		return ""
 	}

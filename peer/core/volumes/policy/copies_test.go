@@ -8,11 +8,11 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 )
 
-func TestSlowReplicaIsReadForAnHour(t *testing.T) {
+func TestSlowCopyIsReadForAnHour(t *testing.T) {
 	c := nodetest.NewPrimary(t, 1, nil)
 	c.Pass(time.Minute)
 	for age, want := range map[time.Duration]bool{time.Minute: false, time.Hour: false, 2 * time.Hour: true} {
-		if got := policy.Replicas(c.World(c.Now)).WhyTooOld("data", c.Now.Add(-age)); (got != nil) != want {
+		if got := policy.Copies(c.World(c.Now)).WhyTooOld("data", c.Now.Add(-age)); (got != nil) != want {
 			t.Errorf("at the age of %s: got %q, want a refusal: %t", age, got, want)
 		}
 	}

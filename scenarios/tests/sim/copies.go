@@ -16,17 +16,17 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
-// jobReplicated is a job whose volume has replicas on other hosts, without failover.
+// jobReplicated is a job whose volume has copies on other hosts, without failover.
 const jobReplicated = "shelf"
 
-// replicatedSpec gives j the volume and replicas of jobReplicated. The number of replicas, 0 to 2, depends on version, which is a time.
+// replicatedSpec gives j the volume and copies of jobReplicated. The number of copies, 0 to 2, depends on version, which is a time.
 func replicatedSpec(j *api.Job, version int) {
 	j.Volumes = []api.Volume{{Type: "volume", Source: jobReplicated, Target: "/data"}}
 	j.Copies, j.CopyEvery = (1+version/int(time.Millisecond))%3, api.Duration(10*time.Second)
 }
 
-// updateReplicas brings the replicas on other hosts up to what the volumes have now.
-func (w *worker) updateReplicas(e *effect.UpdateReplicas, done func(error)) {
+// updateCopies brings the copies on other hosts up to what the volumes have now.
+func (w *worker) updateCopies(e *effect.UpdateCopies, done func(error)) {
 	from, left := &w.host.engine, len(e.To)
 	e.SnapshotTime = w.now()
 	e.Failed = map[api.NodeID]string{}
@@ -48,8 +48,8 @@ func (w *worker) updateReplicas(e *effect.UpdateReplicas, done func(error)) {
 				to, incarnations := &dst.host.engine, []int64{}
 				for _, name := range e.Volumes {
 					v, ok := to.volumes[name]
-					foreign := ok && !v.left && !v.replica
-					if incarnation, takes := dst.core.Volumes.AcceptsReplica(name, w.id, dst.now()); !foreign && takes {
+					foreign := ok && !v.left && !v.isCopy
+					if incarnation, takes := dst.core.Volumes.AcceptsCopy(name, w.id, dst.now()); !foreign && takes {
 						incarnations = append(incarnations, incarnation)
 						continue
 					}
@@ -68,7 +68,7 @@ func (w *worker) updateReplicas(e *effect.UpdateReplicas, done func(error)) {
 					v.incarnation = cmp.Or(v.incarnation, incarnations[i])
 					made[name] = v.incarnation
 					v.data = data[name]
-					v.replica = true
+					v.isCopy = true
 					v.left = false
 					v.snapshotTime = snapshotTime
 					to.volumes[name] = v
@@ -85,23 +85,23 @@ func (w *worker) updateReplicas(e *effect.UpdateReplicas, done func(error)) {
 	}
 }
 
-// unreplicated says what is wrong with the replicas of jobReplicated's volume once the cluster has settled, or returns "".
+// unreplicated says what is wrong with the copies of jobReplicated's volume once the cluster has settled, or returns "".
 func (s *Sim) unreplicated(agents []*agent) string {
 	j := agents[0].core.Table.Job(jobReplicated)
-	replicas := 0
+	copies := 0
 	used := false
 	for _, a := range agents {
 		v, ok := a.host.engine.volumes[jobReplicated]
 		switch {
 		case !ok:
-		case !v.replica:
+		case !v.isCopy:
 			used = used || !v.left
 		case a.host.engine.inUse(jobReplicated):
 			return "" // its engine cannot delete the volume before it removes an old container
 		case s.now-v.snapshotTime > 30*time.Second && j != nil && !j.Removed && j.Spec.Copies > 0:
 			return "uncopied: the copy of " + a.host.name + " is old"
 		default:
-			replicas++
+			copies++
 		}
 	}
 	w := agents[0].core.World(agents[0].now())
@@ -117,16 +117,16 @@ func (s *Sim) unreplicated(agents []*agent) string {
 	switch {
 	case spare > 0 && !s.planned("remove") && !s.planned("boot"):
 		return "leftover: a copy that a person does not want any more"
-	case wanted && used && replicas-spare != min(j.Spec.Copies, len(agents)-1):
+	case wanted && used && copies-spare != min(j.Spec.Copies, len(agents)-1):
 		return fmt.Sprintf("uncopied: there are %d copies, of which %d are said to be spare, and the job wants %d",
-			replicas, spare, j.Spec.Copies)
-	case replicas > 0 && len(known) == 0:
+			copies, spare, j.Spec.Copies)
+	case copies > 0 && len(known) == 0:
 		return "leftover: a copy of a volume that was removed"
 	}
 	return ""
 }
 
-// unexplained names a task that has fewer current replicas than its job wants and whose record gives no reason, or returns "".
+// unexplained names a task that has fewer current copies than its job wants and whose record gives no reason, or returns "".
 func (s *Sim) unexplained(agents []*agent) string {
 	for _, name := range []string{jobReplicated, jobFailover} {
 		j, fresh := agents[0].core.Table.Job(name), 0
@@ -134,7 +134,7 @@ func (s *Sim) unexplained(agents []*agent) string {
 			continue
 		}
 		for _, a := range agents {
-			if v := a.host.engine.volumes[name]; v.replica && s.now-v.snapshotTime < 30*time.Second {
+			if v := a.host.engine.volumes[name]; v.isCopy && s.now-v.snapshotTime < 30*time.Second {
 				fresh++
 			}
 		}
@@ -146,9 +146,9 @@ func (s *Sim) unexplained(agents []*agent) string {
 	return ""
 }
 
-// fewerReplicas adds steps by which jobReplicated gets two replicas and then wants one, without any fault: a user changes the job, or
+// fewerCopies adds steps by which jobReplicated gets two copies and then wants one, without any fault: a user changes the job, or
 // creates it anew.
-func fewerReplicas(p *Plan, rng *rand.Rand, at time.Duration) {
+func fewerCopies(p *Plan, rng *rand.Rand, at time.Duration) {
 	at = at.Truncate(3 * time.Millisecond) // see replicatedSpec
 	p.addWrite(at+3*time.Second+time.Millisecond, rng.IntN(p.Nodes), "put", jobReplicated, 1)
 	if rng.IntN(2) == 0 {
@@ -164,20 +164,20 @@ func (s *Sim) planned(do string) bool {
 	return slices.ContainsFunc(s.plan.Steps, func(st Step) bool { return st.Do == do })
 }
 
-// checkReplicaDeletion checks that a user may have asked for the deletion of a replica. With faults, that may have been long ago.
-func (s *Sim) checkReplicaDeletion(h *host, name string) {
+// checkCopyDeletion checks that a user may have asked for the deletion of a copy. With faults, that may have been long ago.
+func (s *Sim) checkCopyDeletion(h *host, name string) {
 	if s.planned("remove") && !s.planned("removevolumes") && !s.planned("boot") {
 		s.violate("unnamed", "%s deletes its copy of %s, and nobody has asked for that", h.name, name)
 	}
 }
 
-// readSnapshotTime finds the snapshot time of the replicas of volumes on this host.
+// readSnapshotTime finds the snapshot time of the copies of volumes on this host.
 func (w *worker) readSnapshotTime(e *effect.ReadSnapshotTime, done func(error)) {
 	e.SnapshotTime = w.host.engine.snapshotTime(e.Volumes)
 	done(nil)
 }
 
-// isReplica reports whether r is the volume record of a replica.
-func isReplica(r gossip.Record) bool {
+// isCopy reports whether r is the volume record of a copy.
+func isCopy(r gossip.Record) bool {
 	return strings.HasPrefix(r.Key, record.VolumePrefix) && bytes.Contains(r.Value, []byte(`"copy":true`))
 }

@@ -10,7 +10,7 @@ import (
 
 // CopyGroupOf returns the volumes that replicate and fail over together with the named volume, and the slots that use them.
 // The result has no slots if no job mounts the volume.
-func (r ReplicaRules) CopyGroupOf(name string) record.VolumeGroup {
+func (r CopyRules) CopyGroupOf(name string) record.VolumeGroup {
 	slots := r.index.SlotsMounting(name)
 	if len(slots) == 0 {
 		return record.VolumeGroup{Volumes: r.idleGroupOf(name)}
@@ -38,7 +38,7 @@ func (r ReplicaRules) CopyGroupOf(name string) record.VolumeGroup {
 
 // mountsOnlyOtherVolumes reports whether the slot mounts volumes, but none of the given ones. It returns false for a slot
 // without volumes, such as a sidecar.
-func (r ReplicaRules) mountsOnlyOtherVolumes(key record.SlotKey, volumes []string) bool {
+func (r CopyRules) mountsOnlyOtherVolumes(key record.SlotKey, volumes []string) bool {
 	mounted := r.index.Job(key.Job).Spec.BindingVolumes(key.Slot)
 	for _, name := range mounted {
 		if slices.Contains(volumes, name) {
@@ -58,7 +58,7 @@ type snapshotClass struct {
 
 // snapshotClassOf classifies a volume for replication. Two volumes can share a snapshot only if their classes are
 // equal.
-func (r ReplicaRules) snapshotClassOf(name string) snapshotClass {
+func (r CopyRules) snapshotClassOf(name string) snapshotClass {
 	class := snapshotClass{copyable: r.CanCopy(name)}
 	primary := r.facts.PrimaryOf(name)
 	if primary != nil && !r.facts.LacksPrimary(name) {
@@ -74,7 +74,7 @@ func (r ReplicaRules) snapshotClassOf(name string) snapshotClass {
 
 // idleGroupOf returns the sorted group of a volume that no job mounts: the volume itself, and the volumes that were
 // last used with it. They keep sharing one snapshot, so that a job can later start from consistent copies.
-func (r ReplicaRules) idleGroupOf(name string) []string {
+func (r CopyRules) idleGroupOf(name string) []string {
 	names := []string{name}
 	group := r.recordedDemand(name).Group
 	if group == "" {
@@ -88,7 +88,7 @@ func (r ReplicaRules) idleGroupOf(name string) []string {
 		if r.snapshotClassOf(other) != r.snapshotClassOf(name) {
 			continue // the two cannot be in one snapshot
 		}
-		copiedToSameEngines := slices.Equal(r.facts.ReplicaEngines(other), r.facts.ReplicaEngines(name))
+		copiedToSameEngines := slices.Equal(r.facts.CopyEngines(other), r.facts.CopyEngines(name))
 		if copiedToSameEngines {
 			names = append(names, other)
 		}
@@ -99,7 +99,7 @@ func (r ReplicaRules) idleGroupOf(name string) []string {
 }
 
 // CanCopy reports whether the driver and the options of the named volume let orch read its files.
-func (r ReplicaRules) CanCopy(name string) bool {
+func (r CopyRules) CanCopy(name string) bool {
 	primary := r.facts.PrimaryOf(name)
 	return primary == nil || api.Volume{Type: "volume", Driver: primary.Driver, Options: primary.Options}.CanCopy()
 }
@@ -117,7 +117,7 @@ func NeighbourTask(w *world.World, group record.VolumeGroup, node api.NodeID, en
 
 // FailoverSlots lists the group's slots that could restart from copies of its volumes. Only these slots matter when a
 // node is chosen.
-func (r ReplicaRules) FailoverSlots(g record.VolumeGroup) []record.SlotKey {
+func (r CopyRules) FailoverSlots(g record.VolumeGroup) []record.SlotKey {
 	return slices.DeleteFunc(slices.Clone(g.Slots), func(key record.SlotKey) bool {
 		return !canFailOver(r.index.Job(key.Job))
 	})
@@ -125,8 +125,8 @@ func (r ReplicaRules) FailoverSlots(g record.VolumeGroup) []record.SlotKey {
 
 // WriterSlots lists the tasks that a node must be able to run in order to store a copy of the group. These are the
 // tasks that write to a replicated volume, so that a reader's constraints cannot leave a volume without copies. If no
-// task writes, it returns all [ReplicaRules.FailoverSlots].
-func (r ReplicaRules) WriterSlots(group record.VolumeGroup) []record.SlotKey {
+// task writes, it returns all [CopyRules.FailoverSlots].
+func (r CopyRules) WriterSlots(group record.VolumeGroup) []record.SlotKey {
 	slots := r.FailoverSlots(group)
 	if len(slots) <= 1 {
 		return slots

@@ -11,26 +11,26 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// previewReplicas predicts what would happen to volume copies if the job's next version were deployed. It covers the volumes that either
+// previewCopies predicts what would happen to volume copies if the job's next version were deployed. It covers the volumes that either
 // version mounts, and all volumes that are replicated together with them.
-func previewReplicas(w *world.World, next *record.Job) (entries []api.PlanData) {
+func previewCopies(w *world.World, next *record.Job) (entries []api.PlanData) {
 	current := w.Index.Job(next.Spec.Name)
 	after := withJob(w, next)
 
 	seen := map[string]bool{}
 	for _, mounted := range bindingVolumesOf(current, next) {
-		if next.Spec.Copies == 0 && replicaCount(w, mounted) == 0 {
+		if next.Spec.Copies == 0 && copyCount(w, mounted) == 0 {
 			continue // the volume has no copies, and the job requests none
 		}
 
-		group := policy.Replicas(after).CopyGroupOf(mounted).Volumes
+		group := policy.Copies(after).CopyGroupOf(mounted).Volumes
 		for _, name := range group {
 			if seen[name] {
 				continue
 			}
 			seen[name] = true
 
-			if entry := replicaPlanEntry(after, name, group); entry.Effect != "" {
+			if entry := copyPlanEntry(after, name, group); entry.Effect != "" {
 				entries = append(entries, entry)
 			}
 		}
@@ -62,18 +62,18 @@ func withJob(w *world.World, job *record.Job) *world.World {
 	return &after
 }
 
-// replicaPlanEntry predicts whether a deploy would request, keep or delete copies of a volume. The world must already
+// copyPlanEntry predicts whether a deploy would request, keep or delete copies of a volume. The world must already
 // contain the job's new version. The entry is empty if the volume has no copies and none are requested.
-func replicaPlanEntry(w *world.World, name string, group []string) api.PlanData {
+func copyPlanEntry(w *world.World, name string, group []string) api.PlanData {
 	var nodes []string
 	for _, volume := range w.Volumes(name) {
-		if volume.IsReplica() {
+		if volume.IsCopy() {
 			nodes = append(nodes, w.NameOf(w.NodeOfVolume(volume)))
 		}
 	}
 
 	// Copies are deleted only if a user has lowered their number.
-	surplus := len(nodes) - policy.Replicas(w).WantedCopies(group...)
+	surplus := len(nodes) - policy.Copies(w).WantedCopies(group...)
 	if surplus > 0 && isCopyCountLowered(w, group...) {
 		detail := reason.New(reason.PlanCopiesDeleted, name, surplus, strings.Join(nodes, ", "))
 		return api.PlanData{Effect: api.CopiesEnded, Source: name, Detail: detail.String()}
@@ -109,7 +109,7 @@ func adviseDeletingCopies(name string, nodes []string, requested int) *reason.Re
 // highestRequest returns the largest request for copies that any job makes for any of the volumes.
 func highestRequest(w *world.World, volumes []string) (highest record.Ask) {
 	for _, name := range volumes {
-		demand, _ := policy.Replicas(w).DemandOf(name)
+		demand, _ := policy.Copies(w).DemandOf(name)
 		for _, ask := range demand.Requests {
 			if ask.Count > highest.Count {
 				highest = ask
