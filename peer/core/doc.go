@@ -1,8 +1,8 @@
 // Package core makes all decisions of a node.
 //
 // The package uses no locks, goroutines, clocks or I/O. Time and randomness are passed in. A real node
-// ([github.com/exitae337/orchestergo/peer.Peer]) and the simulator in scenarios/tests/sim call the same methods of [Core]: they report events
-// and execute its decisions.
+// ([github.com/exitae337/orchestergo/peer.Peer]) and the simulator in scenarios/tests/sim call the same methods of [Core]: they report
+// events and execute its decisions.
 //
 // # How a node decides
 //

@@ -13,7 +13,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// A task volume is an anonymous volume that no job names, such as one for fake.Behaviour.AnonymousPaths. It is stored with the named volumes.
+// A task volume is an anonymous volume that no job names, such as one for fake.Behaviour.AnonymousPaths. It is stored with the named
+// volumes.
 
 // FilesOf returns the directory with the files that a container has outside its mounts. The directory may be missing.
 func (e *VolumeEngine) FilesOf(id string) string { return filepath.Join(e.root, "containers", id) }

@@ -40,7 +40,8 @@ func ChangedJobs(old, next []Container) map[string]bool {
 func (c *Container) Equal(other *Container) bool {
 	a, b := &c.Container, &other.Container
 	sameIdentity := c.Driver == other.Driver && a.ID == b.ID && a.Proof == b.Proof && sameLabels(&a.Labels, &b.Labels)
-	sameVolumes := slices.Equal(a.Declared, b.Declared) && slices.Equal(a.AnonymousPaths, b.AnonymousPaths) && slices.Equal(a.Anonymous, b.Anonymous)
+	sameVolumes := slices.Equal(a.Declared, b.Declared) && slices.Equal(a.AnonymousPaths, b.AnonymousPaths) &&
+		slices.Equal(a.Anonymous, b.Anonymous)
 	return sameIdentity && sameVolumes && c.Stopping == other.Stopping && sameState(a, b) && sameNetwork(a, b)
 }
 

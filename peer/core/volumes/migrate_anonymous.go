@@ -78,7 +78,9 @@ func includesSlot(moves []action.Migrate, key record.SlotKey) bool {
 
 // anonymousMigrationFor decides whether a task's anonymous volumes should leave this node, and where they should go.
 // The caller adds the tasks and volumes to the returned action. An empty target means any suitable node.
-func (p *Planner) anonymousMigrationFor(w *world.World, job *record.Job, key record.SlotKey, set *record.AnonymousSet) (action.Migrate, bool) {
+func (p *Planner) anonymousMigrationFor(
+	w *world.World, job *record.Job, key record.SlotKey, set *record.AnonymousSet,
+) (action.Migrate, bool) {
 	requiredNode, mustLeave := policy.Anonymous(w).MustLeave(job, key, set)
 	if requiredNode != "" {
 		canRunHere := slices.Contains(w.Holders(job, key).Nodes, p.self)

@@ -10,7 +10,8 @@ import (
 	"github.com/exitae337/orchestergo/api/testkit"
 )
 
-// TestLargestTable has a network of its own for each address of a node. TestDockerIsolation in scenarios/tests/docker shows what the rules do.
+// TestLargestTable has a network of its own for each address of a node. TestDockerIsolation in scenarios/tests/docker shows what the rules
+// do.
 func TestLargestTable(t *testing.T) {
 	testkit.EnterNetwork(t)
 	wantTables := func(when string, want int) {

@@ -84,7 +84,9 @@ func (c *siteClient) get(ctx context.Context, addr, path string) error {
 
 func (c *siteClient) awaitSite(b *testing.B, addr string) {
 	b.Helper()
-	rig.Eventually(b.Context(), b, addr+" serves the site", rig.EngineTime, func(ctx context.Context) error { return c.get(ctx, addr, c.path) })
+	rig.Eventually(b.Context(), b, addr+" serves the site", rig.EngineTime, func(ctx context.Context) error {
+		return c.get(ctx, addr, c.path)
+	})
 }
 
 // start checks that the site responds, and then sends requests until stop is called.

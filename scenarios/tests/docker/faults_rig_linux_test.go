@@ -211,7 +211,9 @@ func (r *faultRig) run(h faultHost, line string) string {
 // await repeats a command line until it succeeds.
 func (r *faultRig) await(h faultHost, line string) {
 	r.b.Helper()
-	rig.PollCommand(r.b.Context(), r.b, h.name+"$ "+line, 2*rig.EngineTime, func(ctx context.Context) error { return h.shell(ctx, line).Run() })
+	rig.PollCommand(r.b.Context(), r.b, h.name+"$ "+line, 2*rig.EngineTime, func(ctx context.Context) error {
+		return h.shell(ctx, line).Run()
+	})
 }
 
 func (r *faultRig) pause(d time.Duration) { must(r.b, lab.Pause(r.b.Context(), d)) }

@@ -100,7 +100,8 @@ expect: {failed requests.max: = 0}
 	// A first step that fails ends the run while the agents still create their networks.
 	early := "question: x\nnodes: 5\nsteps: [kill: n9, run: {name: web, pull: never, image: '" + image + "'}]\n"
 	m.Must("cat >/var/lib/early.yaml", early)
-	rig.Says(t, "a run that ends early", m.Types(ctx, "orch scenario run /var/lib/early.yaml --dir /var/lib/early").Stderr, "node n9 not found")
+	rig.Says(t, "a run that ends early",
+		m.Types(ctx, "orch scenario run /var/lib/early.yaml --dir /var/lib/early").Stderr, "node n9 not found")
 	wantNoLeftovers(t, m)
 
 	// This line returns when the last process has closed its output, and so after the cleanup.

@@ -67,7 +67,9 @@ func TestDeadConnectionsAreReplaced(t *testing.T) {
 	t.Logf("a broken link is bypassed after %v", time.Since(began))
 
 	must(t, l.Mend(ctx))
-	rig.Eventually(ctx, t, "the connection is direct again", rig.Patience, func(ctx context.Context) error { return direct(ctx, client, server) })
+	rig.Eventually(ctx, t, "the connection is direct again", rig.Patience, func(ctx context.Context) error {
+		return direct(ctx, client, server)
+	})
 	must(t, falseDeaths(ctx, l, began))
 
 	pooled := awaitEcho(ctx, t, address, rig.Patience)

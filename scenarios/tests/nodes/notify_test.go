@@ -85,7 +85,8 @@ func TestNotifications(t *testing.T) {
 	ctx, n1 := t.Context(), l.Nodes()[0] // each wait has its own limit
 	notify := notifyTypist(ctx, t, l, n1)
 	rig.Says(t, "a test without receivers", notify(3, "test"), "hint: to add a receiver, run: orch --api ", " notify add URL")
-	rig.Says(t, "orch notify add", notify(0, "add", h.MessageURL, "--cluster-name", "home", "--heartbeat", h.HeartbeatURL), "json\nheartbeat\n")
+	rig.Says(t, "orch notify add",
+		notify(0, "add", h.MessageURL, "--cluster-name", "home", "--heartbeat", h.HeartbeatURL), "json\nheartbeat\n")
 	notify(0, "test", "json")
 	if m := awaitMessage(h, ctx, t, 1); !m.Test || m.Node != n1.Name || !strings.Contains(m.Message, "cluster home") {
 		t.Errorf("got %+v, want a test from %s of cluster home", m, n1.Name)

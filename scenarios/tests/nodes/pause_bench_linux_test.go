@@ -62,7 +62,7 @@ func measurePause(ctx context.Context, b *testing.B, l *lab.Lab, length time.Dur
 	const aftermath = 10 * time.Second
 
 	for i, n := range l.Nodes() {
-		rig.Remove(ctx, b, n, fmt.Sprint("first-", i)) // see awaitActing
+		rig.Remove(ctx, b, n, fmt.Sprint("first-", i)) // see rig.AwaitActing
 	}
 	victim := placeWorker(ctx, b, l)
 	placeOnePerNode(ctx, b, l, smallSleeper("replica", len(l.Nodes())))

@@ -127,7 +127,8 @@ func measureJobs(b *testing.B, nodes int) cost {
 	rig.Report(b, net.sent/1e6, "net-MB")
 	rig.Report(b, 1000*net.bystander/rig.ScaleJobs, "bystander-ms/job")
 	rig.Report(b, 100*idle.cpu/idle.seconds/float64(nodes), "idle-%cpu")
-	rig.Report(b, float64(rig.Usage(b, rig.PIDsOf(l)).Resident)/float64(nodes)/1e6, "resident-MB") // with the program's own pages, which all share
+	resident := rig.Usage(b, rig.PIDsOf(l)).Resident // with the program's own pages, which all share
+	rig.Report(b, float64(resident)/float64(nodes)/1e6, "resident-MB")
 	must(b, checkStartedOnce(ctx, l, began, 3*rig.ScaleJobs, nil))
 	if nodes == 100 {
 		measureDeaths(ctx, b, l)
@@ -323,7 +324,8 @@ func costSoFar(t testing.TB, l *lab.Lab, bystanders []*lab.Node) cost {
 	must(t, err)
 	devices, err := self.NetDev()
 	must(t, err)
-	c := cost{seconds: float64(time.Now().UnixMilli()) / 1000, cpu: rig.Usage(t, rig.PIDsOf(l)).CPU.Seconds(), sent: float64(devices["lo"].TxBytes)}
+	c := cost{seconds: float64(time.Now().UnixMilli()) / 1000, cpu: rig.Usage(t, rig.PIDsOf(l)).CPU.Seconds(),
+		sent: float64(devices["lo"].TxBytes)}
 	c.packets = float64(devices["lo"].TxPackets)
 	for _, n := range bystanders {
 		c.bystander += rig.Usage(t, []int{n.PID()}).CPU.Seconds() / float64(len(bystanders))

@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
-// An onCall is somebody who reads the alerts of one node, and does what they say.
+// An OnCall is somebody who reads the alerts of one node, and does what they say.
 type OnCall struct {
 	T   *testing.T
 	Ctx context.Context

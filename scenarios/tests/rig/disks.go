@@ -70,7 +70,7 @@ func AllSay(ctx context.Context, t *testing.T, lab *lab.Lab, about *lab.Node, wo
 	}
 }
 
-// diskAlarm returns an error unless the asked node sees another one as ready, with the alarm that allSay describes.
+// diskAlarm returns an error unless the asked node sees another one as ready, with the alarm that AllSay describes.
 func diskAlarm(ctx context.Context, asked, about *lab.Node, words string) error {
 	node, err := asked.Service().Node(ctx, about.Name)
 	if err != nil {

@@ -33,7 +33,7 @@ import (
 // share one engine, on few cores.
 const EngineTime = Patience
 
-// StartDocker is startLab with nodes that run containers. Without a docker engine the test is
+// StartDocker is StartLab with nodes that run containers. Without a docker engine the test is
 // skipped; in CI it fails.
 func StartDocker(t testing.TB, nodes int, cfg lab.Config) (context.Context, *lab.Lab) {
 	t.Helper()

@@ -133,7 +133,7 @@ func NewLab(t testing.TB, cfg lab.Config) (context.Context, *lab.Lab) {
 	return Deadline(t, 5*Patience), lab
 }
 
-// StartLab is newLab with that many nodes, which are ready.
+// StartLab is NewLab with that many nodes, which are ready.
 func StartLab(t testing.TB, nodes int, cfg lab.Config) (context.Context, *lab.Lab) {
 	t.Helper()
 	ctx, lab := NewLab(t, cfg)

@@ -47,7 +47,7 @@ func limitTurns() error {
 	return limit.Set("1000")
 }
 
-// Parallel is t.Parallel for the tests of this package. It returns when it is the test's turn. A subtest must not call it: the turns would go
+// Parallel is t.Parallel for the tests of real nodes. It returns when it is the test's turn. A subtest must not call it: the turns would go
 // to tests that cannot run before its parent has ended.
 func Parallel(t *testing.T) {
 	t.Helper()

@@ -15,7 +15,7 @@ import (
 // HookPassword is the part of a receiver's URL that nobody may see.
 const HookPassword = "hunter2"
 
-// A hookMessage is the body of a message in the format json.
+// A HookMessage is the body of a message in the format json.
 type HookMessage struct {
 	Node, Message    string
 	Firing, Resolved []api.Alert

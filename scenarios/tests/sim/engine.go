@@ -87,7 +87,8 @@ func (e *engine) run(c *runtime.Container, spec runtime.Spec, now time.Time) *ru
 		c = &runtime.Container{ID: fmt.Sprintf("%s-%d", e.host.name, e.made), Labels: spec.Labels}
 		e.containers = append(e.containers, c)
 	}
-	*c = runtime.Container{ID: c.ID, Labels: c.Labels, AnonymousPaths: e.host.sim.anonymousVolumes(spec), State: runtime.Running, StartedAt: now}
+	*c = runtime.Container{ID: c.ID, Labels: c.Labels, AnonymousPaths: e.host.sim.anonymousVolumes(spec),
+		State: runtime.Running, StartedAt: now}
 	c.Network = e.networkOf(c, spec)
 	if e.host.sim.plan.keepsReady {
 		c.Health = runtime.HealthStarting
