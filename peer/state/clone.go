@@ -57,8 +57,8 @@ func (s *State) CloneError() error {
 	return nil
 }
 
-// CloneError returns the error of [State.CloneError] if another agent with this node's key answers now, and nil otherwise.
-func (s *State) CloneError() error {
+// OtherBootError returns the error of [State.CloneError] if another agent with this node's key answers now, and nil otherwise.
+func (s *State) OtherBootError() error {
 	for _, t := range s.Membership.OtherBoots() {
 		if t.Answers && !t.CloneStatus.Excluded() {
 			s.lock()

@@ -14,7 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
-// PollCommand is eventually for a check that runs a command, and so has to be repeated less often.
+// PollCommand is [Eventually] for a check that runs a command, and so has to be repeated less often.
 func PollCommand(ctx context.Context, t testing.TB, what string, within time.Duration, ok func(context.Context) error) {
 	t.Helper()
 	Eventually(ctx, t, what, within, func(ctx context.Context) error {

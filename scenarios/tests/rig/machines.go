@@ -79,7 +79,7 @@ func (n *Network) Machine(name string, addrs ...string) *Machine {
 	return n.MachineWith(dockertest.DefaultFlavor(), name, addrs...)
 }
 
-// MachineWith is like machine, but with the given Docker version instead of the default one.
+// MachineWith is like [Network.Machine], but with the given Docker version instead of the default one.
 func (n *Network) MachineWith(docker dockertest.Flavor, name string, addrs ...string) *Machine {
 	n.t.Helper()
 	m, pid := UnpluggedMachine(n.t, docker, name)
@@ -155,7 +155,7 @@ func (m *Machine) Begin(ctx context.Context, line string, stdin ...string) {
 	go func() { m.Done <- m.Cmd.Wait() }()
 }
 
-// Agent is begin, and returns when the node is ready and has its gateway. A busy engine may need longer for that than a task
+// Agent is [Machine.Begin], and returns when the node is ready and has its gateway. A busy engine may need longer for that than a task
 // waits, and an engine may not start on a snapshot with a network that is half made.
 func (m *Machine) Agent(ctx context.Context, line string, stdin ...string) {
 	m.T.Helper()

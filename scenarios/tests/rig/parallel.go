@@ -54,7 +54,7 @@ func Parallel(t *testing.T) {
 	Turns.Await(t, rankUsual)
 }
 
-// ParallelLong is parallel for a long test, which starts before the others. The test may call idle
+// ParallelLong is [Parallel] for a long test, which starts before the others. The test may call idle
 // when it has little left to do but wait: then another one starts.
 func ParallelLong(t *testing.T) (idle func()) {
 	t.Helper()
