@@ -1,5 +1,5 @@
 # For promtool test rules. Most series come twice, as when Prometheus scrapes through two nodes.
-rule_files: [../../../../../api/monitoring/rules.yml]
+rule_files: [../../../../api/monitoring/rules.yml]
 evaluation_interval: 1m
 tests:
   - name: a node dies for a minute, and later for good; Prometheus also scrapes through it
