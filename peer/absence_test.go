@@ -76,6 +76,7 @@ func TestClusterRemembersAnAbsence(t *testing.T) {
 
 // All nodes are off for longer than tombstones last. They sync at once, and keep their jobs.
 func TestClusterReturnsFromALongPowerCut(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 2}, func(t *testing.T, c *peertest.Cluster) {
 		shortenRetention(c)
 		c.Crash(c.Nodes...)

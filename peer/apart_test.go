@@ -79,6 +79,7 @@ func TestApartHoldsForConcurrentAuctions(t *testing.T) {
 }
 
 func TestApartOnTwoNodes(t *testing.T) {
+	peertest.Short(t)
 	neverTogether(t, 2, func(t *testing.T, c *peertest.Cluster) {
 		c.Run(time.Minute, inGroup("b", 1))
 		a := inGroup("a", 2)

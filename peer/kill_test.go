@@ -100,6 +100,7 @@ func TestClusterAcknowledgedAndDead(t *testing.T) {
 
 // When four of five nodes die, the last one runs all tasks. It keeps them at first when the others return.
 func TestClusterKillFourOfFive(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 5}, func(t *testing.T, c *peertest.Cluster) {
 		c.Run(10*time.Second, peertest.Service("web", 6))
 		killed := c.Now()

@@ -75,6 +75,7 @@ func TestClusterAllTablesLost(t *testing.T) {
 
 // A lone node keeps its damaged file. With a backup in its place it has its jobs again, and keeps the container of a later one.
 func TestClusterTableFromBackup(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 1}, func(t *testing.T, c *peertest.Cluster) {
 		n := c.Nodes[0]
 		c.Run(time.Minute, peertest.Service("web", 1))

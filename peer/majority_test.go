@@ -142,6 +142,7 @@ func TestMajorityChangeWinsAcrossScheduledRuns(t *testing.T) {
 }
 
 func TestMajoritySecretsAndSettingsWin(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
 		ctx, minority, majority := t.Context(), c.Nodes[0].Agent, c.Nodes[1].Agent
 		set := func(a *peertest.Agent, name, value string) { c.Did(nil, a.SetSecret(ctx, name, []byte(value))) }

@@ -42,6 +42,7 @@ func eventsWith(n *peertest.Node, words string) (types []api.EventType) {
 }
 
 func TestPriorityRunsAfterADeath(t *testing.T) {
+	peertest.Short(t)
 	onFourCPUs(t, 3, func(t *testing.T, c *peertest.Cluster) {
 		c.Run(time.Minute, urgentShop())
 		c.Run(time.Minute, workers(10))

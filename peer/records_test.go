@@ -76,6 +76,7 @@ func endSyncs(c *peertest.Cluster) {
 
 // A write is durable when it is on three disks, however many members are dead.
 func TestClusterWriteWaitsForDisks(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
 		asked := c.Nodes[0]
 		c.Net.SetDelay(5*time.Millisecond, 10*time.Millisecond)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // both runs a test with a Service itself, and with a Client that reaches it over HTTP.
@@ -270,6 +271,7 @@ func allCodes(t *testing.T) (codes []api.Code) {
 }
 
 func TestContractErrors(t *testing.T) {
+	testkit.Long(t)
 	job := webJob().Spec()
 	both(t, func(t *testing.T, f *fake, svc api.Service) {
 		for _, code := range allCodes(t) {

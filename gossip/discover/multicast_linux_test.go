@@ -90,6 +90,7 @@ func find(t *testing.T, key []byte, want string) {
 
 // On one machine without a network, nodes find each other over loopback.
 func TestFindOnLoopback(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	if !inNetwork(t, "ip link set lo up") {
 		return
@@ -132,6 +133,7 @@ func TestPortIsTaken(t *testing.T) {
 
 // Nodes are found from other machines, but not through the networks of a container engine.
 func TestFindFromOtherMachines(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	if os.Getenv("ORCH_TEST_FIND") != "" { // on the other machine
 		found, err := discover.Find(t.Context(), key)

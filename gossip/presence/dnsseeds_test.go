@@ -58,6 +58,7 @@ func startDNS(t *testing.T) *nameServer {
 // Nodes that only know a name find each other, whenever they start and whenever the DNS knows them.
 // Each node is also among the answers itself.
 func TestNodesFindEachOtherByName(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	ns := startDNS(t)
 	var nodes []*memberNode

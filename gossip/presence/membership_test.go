@@ -310,6 +310,7 @@ func TestLogNamesNodes(t *testing.T) {
 
 // TestTwoMachinesWithOneKey starts a node twice, as if its machine had been cloned. Both must say so.
 func TestTwoMachinesWithOneKey(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	first := startMember(t, memberConfig("first"))
 	var logs []func(string) string

@@ -35,6 +35,7 @@ func memberWithRoutes(t *testing.T, hidden bool) presence.Config {
 }
 
 func TestMembersBehindNAT(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	server := startMember(t, memberWithRoutes(t, false))
 	a, b := startMember(t, memberWithRoutes(t, true)), startMember(t, memberWithRoutes(t, true))

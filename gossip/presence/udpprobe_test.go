@@ -216,6 +216,7 @@ func FuzzUDPProbe(f *testing.F) {
 // TestCheckReachableBehindUDPBlackHole gives a node an address at which it is reached by TCP, but
 // not by UDP.
 func TestCheckReachableBehindUDPBlackHole(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	helper := startMember(t, memberWithHost(t))
 	hole := testkit.Listen(t)

@@ -61,6 +61,7 @@ func pushAlone(t *testing.T, a *attack, frame string, reply any) {
 // A peer that sends a million records fills the table up to its limit. The records that were there
 // before can still be changed and removed.
 func TestAMillionTinyRecords(t *testing.T) {
+	testkit.Long(t)
 	const room = 1 << 14
 	a := newAttack(t, func(c *replica.Config) { c.MaxRecords = room })
 	job := jobRecord("web", 7, 1, "n")
@@ -119,6 +120,7 @@ func TestAMillionTinyRecords(t *testing.T) {
 
 // While OnChange is slow, a limited amount of records is merged.
 func TestSlowOwnerHoldsPushesBack(t *testing.T) {
+	testkit.Long(t)
 	heard := make(chan struct{})
 	var called atomic.Bool
 	a := newAttack(t, func(c *replica.Config) {

@@ -174,6 +174,7 @@ func TestFloodOfPushes(t *testing.T) {
 }
 
 func TestEndlessStreams(t *testing.T) {
+	testkit.Long(t)
 	a := newAttack(t, nil)
 	base := used()
 	for name, junk := range map[string][]byte{"no frame at all": bytes.Repeat([]byte{0xff}, 64<<10),
@@ -258,6 +259,7 @@ func (a *attack) begun(hello gossip.SyncMessage) *p2p.Stream {
 
 // Changes for a peer that accepts streams but never reads do not pile up.
 func TestPeerThatNeverReads(t *testing.T) {
+	testkit.Long(t)
 	a := newAttack(t, nil)
 	for _, id := range []protocol.ID{replica.PushProtocol, replica.SyncProtocol} {
 		a.evil.SetStreamHandler(id, func(network.Stream) {})

@@ -24,6 +24,7 @@ func (h home) withProxy() api.Job {
 var errEngineDown = errors.New("the engine is stopped")
 
 func TestHolderYieldsToANodeThatCanServe(t *testing.T) {
+	peertest.Short(t)
 	atHome(t, 3, func(h home) {
 		h.withProxy()
 		first := h.holder()

@@ -133,6 +133,7 @@ func TestClusterDrainBatch(t *testing.T) {
 // A node that leaves the cluster first moves its tasks to the others. Then they no longer list it.
 // It can join again later.
 func TestClusterLeave(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 4}, func(t *testing.T, c *peertest.Cluster) {
 		c.Run(10*time.Second, peertest.Service("web", 8))
 		gone := c.Nodes[3]

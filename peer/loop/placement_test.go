@@ -108,6 +108,7 @@ func TestClusterGPUs(t *testing.T) {
 // A global job runs on each node, also on one that joins later, but not where its image does not exist.
 // If a new version fails, all tasks get the earlier one again.
 func TestClusterGlobalJob(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 3, Driver: "docker"}, func(t *testing.T, c *peertest.Cluster) {
 		spoiled, other := false, c.Nodes[2]
 		script := func(n *peertest.Node) {

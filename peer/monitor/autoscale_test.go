@@ -126,6 +126,7 @@ func TestAutoscaleForgetsOldCounts(t *testing.T) {
 }
 
 func TestAutoscaleIgnoresStartsAndBursts(t *testing.T) {
+	peertest.Short(t)
 	onSite(t, 1, func(_ *testing.T, s *site) {
 		s.demand = 0
 		s.deploy("compile")

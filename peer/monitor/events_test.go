@@ -19,6 +19,7 @@ import (
 // node is drained or a job removed. After that, the last event of each task and node matches its
 // state.
 func TestClusterEvents(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 4}, func(t *testing.T, c *peertest.Cluster) {
 		var all []*peertest.Replay
 		for _, n := range c.Nodes[:3] {

@@ -162,6 +162,7 @@ func TestClusterNotificationsInPartition(t *testing.T) {
 
 // Receivers are added, switched and removed on any node. No table has a URL, and it outlasts the cluster's secret.
 func TestClusterReceivers(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 2}, func(t *testing.T, c *peertest.Cluster) {
 		r := &peertest.Rekeys{Cluster: c}
 		r.Listen()

@@ -29,6 +29,7 @@ func ownCertificate(t *testing.T, name string, left time.Duration) (cert, key st
 }
 
 func TestClusterKeepsAGoodCertificate(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 1, Driver: "docker"}, func(t *testing.T, c *peertest.Cluster) {
 		const year = 365 * 24 * time.Hour
 		n := c.Nodes[0]

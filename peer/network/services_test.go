@@ -15,6 +15,7 @@ import (
 
 // Every node knows which tasks of a service take connections, and says so when there are none.
 func TestClusterKnowsServices(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 2, Driver: "docker"}, func(t *testing.T, c *peertest.Cluster) {
 		db, mute := redis("shop-db", ""), redis("mute", "")
 		db.Replicas, mute.Ports = 2, nil

@@ -41,6 +41,7 @@ func printEpochs(c *peertest.Cluster, failures uint64) {
 
 // A service's logs have its earlier attempts. One that is out of reach gets a note, and only a current one fails the command.
 func TestLogsOfAService(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
 		printEpochs(c, 0)
 		web := peertest.Service("web", 1)

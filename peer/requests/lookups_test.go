@@ -112,6 +112,7 @@ func shopToken(c *peertest.Cluster) string {
 }
 
 func TestClientReadsItsWritesAtAnyNode(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 5}, func(t *testing.T, c *peertest.Cluster) {
 		nodes := curlsOf(c)
 		stopGossipOfRecords(c)

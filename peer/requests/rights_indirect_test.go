@@ -171,6 +171,7 @@ func TestClusterTokenWaitsForNoHostPort(t *testing.T) {
 }
 
 func TestClusterTokenMovesNoOtherJob(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 2, Volumes: true}, func(t *testing.T, c *peertest.Cluster) {
 		n := c.Nodes[0]
 		c.Run(time.Minute, inProject("shop", "shop-db", "shop_data"))

@@ -21,6 +21,7 @@ import (
 // A task gets the value of its secret wherever it runs, and is replaced when the value changes. No node
 // has the value in its table.
 func TestClusterSecrets(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 3, Driver: "docker"}, func(t *testing.T, c *peertest.Cluster) {
 		var mu sync.Mutex // guards got
 		var got []string  // the values with which tasks started

@@ -236,6 +236,7 @@ func TestEngineVersions(t *testing.T) {
 
 // TestPull pulls an image from a registry that needs credentials.
 func TestPull(t *testing.T) {
+	testkit.Long(t)
 	dir := t.TempDir()
 	t.Setenv("DOCKER_CONFIG", dir)
 	write := func(config string) {

@@ -128,6 +128,7 @@ func TestFreeze(t *testing.T) {
 
 // TestAgentDies kills an agent while it holds a container. That goes on at once, and is killed when its lease is over.
 func TestAgentDies(t *testing.T) {
+	testkit.Long(t)
 	g := newGroup(t)
 	folder := filepath.Join(t.TempDir(), "leases")
 	agent := startAgent(t, g, folder, 5*time.Second, "")
@@ -149,6 +150,7 @@ func TestAgentDies(t *testing.T) {
 
 // TestLeasePutOff has an agent put off a lease again and again, then take it away, and then give another one that runs out.
 func TestLeasePutOff(t *testing.T) {
+	testkit.Long(t)
 	g := newGroup(t)
 	w := fence.New(filepath.Join(t.TempDir(), "leases"))
 	began := time.Now()

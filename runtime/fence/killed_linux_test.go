@@ -63,6 +63,7 @@ func killBoth(t *testing.T, agent *exec.Cmd, folder string) {
 
 // A signal to the agent and its fence process leaves the lease in force.
 func TestBothSignalled(t *testing.T) {
+	testkit.Long(t)
 	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT} {
 		t.Run(signal.String(), func(t *testing.T) {
 			g, folder := newGroup(t), t.TempDir()
@@ -94,6 +95,7 @@ func TestUnitKilled(t *testing.T) {
 
 // A person stops the agent, and moves its data directory away.
 func TestLeaseOutlastsItsFolder(t *testing.T) {
+	testkit.Long(t)
 	g := newGroup(t)
 	folder := filepath.Join(t.TempDir(), "leases")
 	agent := startAgent(t, g, folder, 3*time.Second, "")

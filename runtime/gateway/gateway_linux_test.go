@@ -93,6 +93,7 @@ func leave(t *testing.T, path string, ports ...netip.AddrPort) {
 
 // TestTakeOver has an agent leave its listeners to the next one, which asks for one of two.
 func TestTakeOver(t *testing.T) {
+	testkit.Long(t)
 	path := serve(t, 3*time.Second) // the next agent has to ask within that time
 	kept, dropped := freePort(t, "127.77.0.2"), freePort(t, "127.77.0.3")
 	first := open(t, path)

@@ -125,6 +125,7 @@ func TestHoldDuringReload(t *testing.T) {
 }
 
 func TestHoldOfAFrozenAgent(t *testing.T) {
+	testkit.Long(t)
 	if !inNamespace(t) {
 		return
 	}

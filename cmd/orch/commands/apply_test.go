@@ -75,6 +75,7 @@ func (r *applyRig) shows(name, template, want string) {
 }
 
 func TestApplyCreatesAndUpdates(t *testing.T) {
+	peertest.Short(t)
 	withJobFile(t, peertest.Options{Nodes: 2}, func(t *testing.T, r *applyRig) {
 		const first = webFile + "env: {PASSWORD: hunter2, OLD: x}\nuser: www\n"
 		r.apply(first, "--dry-run", exit.Done, "would create web")

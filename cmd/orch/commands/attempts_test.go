@@ -76,6 +76,7 @@ func TestMaxAttemptsOfFailedStarts(t *testing.T) {
 }
 
 func TestMaxAttemptsCountsOnlyFailures(t *testing.T) {
+	peertest.Short(t)
 	asOperator(t, func(t *testing.T, o *operator) {
 		o.orch("run -d --type batch --name work --max-attempts 1 --priority -1 v1", exit.Done)
 		o.runs("work", "v1")

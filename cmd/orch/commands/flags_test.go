@@ -7,12 +7,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/commands"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
 )
 
 // The flags that all commands have can stand before, between and after the words of any command.
 func TestFlagsOfAllCommandsInAnyPlace(t *testing.T) {
+	testkit.Long(t)
 	env := &console.Env{Getenv: func(string) string { return "" }}
 	var try func(want *cobra.Command)
 	try = func(want *cobra.Command) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
 const guardedShop = `
@@ -84,6 +85,7 @@ func TestPasswordsFromAComposeSecret(t *testing.T) {
 }
 
 func TestChangeThatOpensAPathIsRefused(t *testing.T) {
+	peertest.Short(t)
 	withReleases(t, 1, "", func(_ *testing.T, r *releaseRig) {
 		r.do("run -d --name web -v data:/data --domain a.lan,allow=private app:1", exit.Done)
 		r.do("run -d --name api --domain a.lan/api app:1", exit.Done)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/commands"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 )
@@ -34,6 +35,7 @@ func TestHelpFits80Columns(t *testing.T) {
 }
 
 func TestShortHelpLayout(t *testing.T) {
+	testkit.Long(t)
 	for _, cmd := range allCommands(commands.NewRoot(clitest.NewEnv(nil))) {
 		name := strings.TrimPrefix(cmd.CommandPath(), "orch")
 		help := printedHelp(t, name+" --help")

@@ -5,9 +5,11 @@ import (
 
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
 func TestJobFileNamesNetworks(t *testing.T) {
+	peertest.Short(t)
 	asOperator(t, func(t *testing.T, o *operator) {
 		apply := func(fields string) string {
 			return "apply -f " + clitest.Save(t, "name: report\nimage: v1\nlabels: {orch.project: stats}\n"+fields)

@@ -101,6 +101,7 @@ var orchCommand = regexp.MustCompile(`(?m)(?:^\s*(?:\w+=\S* |sudo |ssh \S+ )*|[|
 // TestCommandsOfTheManual checks that orch accepts the flags and arguments of each of its commands in a block of shell commands,
 // and that it has each command and flag that the prose names in backticks.
 func TestCommandsOfTheManual(t *testing.T) {
+	testkit.Long(t)
 	inline, count := regexp.MustCompile("`orch( [a-z][^`]*)`"), 0
 	for path, page := range readManual(t) {
 		for _, m := range orchCommand.FindAllStringSubmatch(page.scripts, -1) {

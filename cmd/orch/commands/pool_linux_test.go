@@ -9,6 +9,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
 // awaitNodes waits until the running tasks of a job use exactly these nodes.
@@ -24,6 +25,7 @@ func (o *operator) awaitNodes(job string, want ...string) {
 }
 
 func TestPoolTakesOnlyJobsThatAsk(t *testing.T) {
+	peertest.Short(t)
 	onNodesWithCPUs(t, []api.CPUs{2000, 8000}, func(_ *testing.T, o *operator) {
 		o.orch("run --name web --replicas 2 v1", exit.Done)
 		o.orch("node label n1 orch:pool=gpu", exit.Done)

@@ -26,6 +26,7 @@ func runOn(t *testing.T, dial rest.DialFunc, line string) clitest.Result {
 }
 
 func TestCommandsOnWholeNodes(t *testing.T) {
+	peertest.Short(t)
 	file := clitest.Save(t, `
 services:
   db:

@@ -148,6 +148,7 @@ func TestStartCheckAllowsSharedLogsAndBackups(t *testing.T) {
 }
 
 func TestStartCheckAdmitsOneOfTwoAtOnce(t *testing.T) {
+	peertest.Short(t)
 	withSearch(t, "one starts", func(t *testing.T, r searchRig) {
 		since := r.Now()
 		for _, name := range []string{"a", "b"} {

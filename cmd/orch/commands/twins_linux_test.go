@@ -262,6 +262,7 @@ func TestDatabaseServerOnNetworkVolumeIsFrozen(t *testing.T) {
 }
 
 func TestMinorityDoesNotRemoveTheNodeOfAFrozenDatabase(t *testing.T) {
+	peertest.Short(t)
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		nfs := map[string]string{"type": "nfs", "o": "addr=nas", "device": ":/db"}
 		mount := api.Volume{Type: "volume", Source: "app", Target: "/var/lib/postgresql/data", Options: nfs}
@@ -392,6 +393,7 @@ func TestReplicasThatShareOtherDataDoNotWait(t *testing.T) {
 }
 
 func TestWarningsOfSharedData(t *testing.T) {
+	peertest.Short(t)
 	spec := func(name, project, image, volume string, replicas int) api.Job {
 		job := api.NewJob()
 		job.Name, job.Image, job.Replicas = name, image, replicas

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
@@ -11,6 +12,7 @@ import (
 // TestBadCommandLines wants a usage error before a node is asked for anything: the fake
 // would panic.
 func TestBadCommandLines(t *testing.T) {
+	testkit.Long(t)
 	for _, c := range []struct{ line, words string }{
 		{"rnu nginx", `unknown command "orch rnu"`},
 		{"rnu nginx", "did you mean rm or run?"},

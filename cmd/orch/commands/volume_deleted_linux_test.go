@@ -122,6 +122,7 @@ func TestDeletedVolumeIsNotPurgedByItsPlainName(t *testing.T) {
 }
 
 func TestDeletedOnTheWrongNode(t *testing.T) {
+	peertest.Short(t)
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.createWith(0, "app", "old")
 		r.must("run --name db -v app:/data db:1")

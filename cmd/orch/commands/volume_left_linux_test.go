@@ -96,6 +96,7 @@ func TestRepairNamesTheWayBackToItsData(t *testing.T) {
 }
 
 func TestRepairRaisesAnAlert(t *testing.T) {
+	peertest.Short(t)
 	withAnonymous(t, func(t *testing.T, r anonymousRig) {
 		r.deployOnFirst("{image: pg}")
 		r.writeAt("shop-db.0", "/pg/data")

@@ -88,6 +88,7 @@ func TestMoveSetsAsideDataOnItsTarget(t *testing.T) {
 }
 
 func TestRunningTaskTakesItsDataAlong(t *testing.T) {
+	peertest.Short(t)
 	withAnonymous(t, func(t *testing.T, r anonymousRig) {
 		r.runOnApp()
 		r.writeStray(1)

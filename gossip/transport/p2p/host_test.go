@@ -45,6 +45,7 @@ func ask(t *testing.T, from, to host.Host) (string, error) {
 }
 
 func TestPrivateNetwork(t *testing.T) {
+	testkit.Long(t)
 	server := open(t, 1)
 	server.SetStreamHandler("/greet", func(s network.Stream) {
 		fmt.Fprintf(s, "hello %s", s.Conn().RemotePeer())

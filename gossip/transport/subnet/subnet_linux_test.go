@@ -22,6 +22,7 @@ address add 2001:db8::2/64 dev eth0 nodad
 `
 
 func TestDial(t *testing.T) {
+	testkit.Long(t)
 	const cached = " lladdr 02:00:00:00:00:09 dev eth0 nud "
 	for name, tt := range map[string]struct {
 		setup, to string

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/core/notifications"
 )
 
@@ -45,6 +46,7 @@ func (c *cluster) holdOf(id string) time.Duration {
 // Alerts come and go, the receiver fails, and in every other run nodes die and are cut off. Nothing is said that has not lasted, nothing
 // that has lasted is lost, and the last word is true. Without faults of nodes, no end is said without its beginning.
 func TestRandom(t *testing.T) {
+	testkit.Long(t)
 	for seed := range 2 * *seeds {
 		faults := seed%2 == 1
 		r, c := rand.New(rand.NewPCG(uint64(seed), 0)), newCluster(t, 3, api.ReceiverJSON)

@@ -130,6 +130,7 @@ func TestCopiesDoNotDisplaceEachOther(t *testing.T) {
 }
 
 func TestLastCopyGoesOnlyIfTheRegistryHasIt(t *testing.T) {
+	peertest.Short(t)
 	withRig(t, 2, func(r *rig) {
 		small := r.Nodes[1]
 		first, second := r.fillWithCopies(small, 2)

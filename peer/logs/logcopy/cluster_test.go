@@ -120,6 +120,7 @@ func TestMissingCopiesAreMadeLater(t *testing.T) {
 
 // A node that had no space, or has lost a copy, gets it again without waiting for the hourly check.
 func TestRefusedAndLostCopiesAreReplaced(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 2}, func(t *testing.T, c *peertest.Cluster) {
 		printSlots(c)
 		c.Did(c.Nodes[0].Agent.Submit(t.Context(), peertest.Batch("sum", 1), api.WriteOptions{}))

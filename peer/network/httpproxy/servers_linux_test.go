@@ -92,6 +92,7 @@ def application(env, start):
 `
 
 func TestWSGIServers(t *testing.T) {
+	testkit.Long(t)
 	const uwsgi = "uwsgi --plugin python3 --wsgi-file app.py --need-app --disable-logging "
 	for name, tt := range map[string]struct {
 		command string

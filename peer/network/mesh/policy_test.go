@@ -190,6 +190,7 @@ func TestOpenClusterOnlyCounts(t *testing.T) {
 }
 
 func TestAddressOfDeadTaskGivesNoAccess(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel() // it waits until the mesh gives up
 	dead := exec.Command("true")
 	testkit.Must(t, dead.Run())

@@ -22,6 +22,7 @@ func execIn(c *peertest.Cluster, n *peertest.Node, name, input string, words ...
 
 // A command runs from every node, in the named task or in the only one of a job.
 func TestClusterExec(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
 		c.Run(10*time.Second, peertest.Service("web", 3), peertest.Service("db", 1))
 		input := strings.Repeat("abcdefgh", 100_000)

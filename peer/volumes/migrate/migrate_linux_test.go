@@ -232,6 +232,7 @@ func TestWriterThere(t *testing.T) {
 
 // TestBroken interrupts the migration at random times. The receiver must have all data or none, and a later migration succeeds.
 func TestBroken(t *testing.T) {
+	testkit.Long(t)
 	a, b := newPair(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	whole, broken := map[string]bool{"": true}, 0

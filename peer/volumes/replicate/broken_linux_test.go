@@ -17,6 +17,7 @@ import (
 // TestBroken interrupts connections and updates at random times. Whatever happens, the copies equal one of the snapshots that were
 // sent, and are never older than the last one that was confirmed.
 func TestBroken(t *testing.T) {
+	testkit.Long(t)
 	primary, b := newPair(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	broken := 0
@@ -87,6 +88,7 @@ func (e expiringContext) Err() error {
 // TestEnded cancels an update at each point at which it checks its context. The next update, before which nothing more has changed, sends
 // all that is missing.
 func TestEnded(t *testing.T) {
+	testkit.Long(t)
 	primary, b := newPair(t)
 	ended := 0
 	for at := range 25 {

@@ -89,6 +89,7 @@ func (h history) wantIntact(t *testing.T) {
 }
 
 func TestAbandonedFailoverLeavesCopyAsItWas(t *testing.T) {
+	testkit.Long(t)
 	for name, interrupt := range map[string]func(*testing.T, *node){
 		"promoted":       func(t *testing.T, b *node) { b.promote(t) },
 		"promoted twice": func(t *testing.T, b *node) { b.promote(t); b.promote(t) },

@@ -144,6 +144,7 @@ func TestDowntime(t *testing.T) {
 
 // TestRoomIsShort lets the disk fill up bit by bit. The snapshot before a large loss goes last.
 func TestRoomIsShort(t *testing.T) {
+	testkit.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.addPhotos(6 * block)

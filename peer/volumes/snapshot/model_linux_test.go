@@ -137,6 +137,7 @@ func (m model) survive(sound bool, do func() error) (err error) {
 // TestModel draws steps, crashes, damage, a full disk and time. Each snapshot that the copy lists is restored as it was, and none of
 // the last hour is dropped without a notification.
 func TestModel(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -189,6 +190,7 @@ func (m model) run() {
 // TestKilledAtEachStep crashes at each step of an update that repairs a block, renames files into the history, merges undo records and
 // drops one that has expired.
 func TestKilledAtEachStep(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		base := newRig(t)

@@ -139,6 +139,7 @@ func describe(t *testing.T, root string) (out string) {
 // TestKilled changes two volumes at random, and interrupts each update after a random number of steps. Whatever happens, both copies
 // equal the same one of the snapshots that were sent: the last that was confirmed, or the one after it.
 func TestKilled(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	for seed := range uint64(6) {
 		p, rng := newPair(t), rand.New(rand.NewPCG(seed, 1))
@@ -228,6 +229,7 @@ func (p *pair) checkHistory(states map[int64]string) (all []time.Time) {
 
 // TestPast changes two volumes for ten days. Their copies keep the snapshots that they should, with the contents of that time.
 func TestPast(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p, rng := newPair(t), rand.New(rand.NewPCG(1, 2))

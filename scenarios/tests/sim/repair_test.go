@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/change"
 )
@@ -22,6 +23,7 @@ var (
 // of the hosts crash, and each of their tasks must be replaced exactly once. Stalls of several
 // seconds make it fail, and the trace then shows which nodes have held the auctions.
 func TestRepairStartsOnce(t *testing.T) {
+	testkit.Long(t)
 	const replicas = 10
 	nodes := *repairNodes
 

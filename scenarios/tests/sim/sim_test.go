@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/tests/sim"
 )
 
@@ -26,6 +27,7 @@ func keeps(t *testing.T, p sim.Plan) sim.Result {
 
 // TestPromises checks the promises in a few random mixes. "make sim" does more of them.
 func TestPromises(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	runs, acked, starts := 0, 0, 0
 	for _, s := range mixes() {
@@ -40,6 +42,7 @@ func TestPromises(t *testing.T) {
 }
 
 func TestSameSeedSameRun(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	for seed, name := range strings.Fields(
 		"random-faults random-faults random-drains random-lasting-faults all-kinds-of-jobs power-cut failover slow-machines " +
@@ -72,8 +75,12 @@ func TestScripts(t *testing.T) {
 			if _, err := os.Stat("script_" + strings.ReplaceAll(s.Name, "-", "_") + ".go"); err != nil {
 				t.Error(err)
 			}
-			keeps(t, s.Plan(5000))
-			for _, seed := range tellingSeeds[s.Name] {
+
+			seeds := append(slices.Clone(tellingSeeds[s.Name]), 5000)
+			if testing.Short() {
+				seeds = seeds[:1]
+			}
+			for _, seed := range seeds {
 				keeps(t, s.Plan(seed))
 			}
 		})

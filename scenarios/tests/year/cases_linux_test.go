@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
 // wantAdvice waits until the messages begin with these commands.
@@ -94,6 +95,7 @@ func TestMoveTakesTheData(t *testing.T) {
 }
 
 func TestLaterWritesOfALostHomeAreSetAside(t *testing.T) {
+	peertest.Short(t)
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
 		old := c.primary()
 		copied := c.filesOn(old, volume)
@@ -292,6 +294,7 @@ func TestCopiesKeepTheirHistoryWhenTheHomeMoves(t *testing.T) {
 }
 
 func TestLostVolumeComesBackFromItsCopy(t *testing.T) {
+	peertest.Short(t)
 	inCluster(t, setup{machines: 3, copies: 1}, func(c *cluster) {
 		want, primary, holder := c.writeAndReplicate(), c.primary(), c.holders()[0]
 		c.must(c.orch("stop db"))

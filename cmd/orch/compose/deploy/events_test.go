@@ -35,6 +35,7 @@ func (l *eventLog) Observe(event deploy.Event) {
 
 // A caller needs no command line, and nothing but the observer prints the progress.
 func TestDeployAndRollBackWithValues(t *testing.T) {
+	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 1, Driver: "docker", Silent: true}, func(t *testing.T, c *peertest.Cluster) {
 		client, err := rest.NewClientWithDialers([]string{"n0"}, "", map[string]rest.DialFunc{"n0": c.Nodes[0].Agent.ServeAPI()})
 		testkit.Must(t, err)

@@ -313,6 +313,7 @@ func TestNodeIsLostDuringPreStart(t *testing.T) {
 }
 
 func TestPostStartAndPreStop(t *testing.T) {
+	peertest.Short(t)
 	const file = `services:
   web:
     image: %s

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/peer/peertest"
 )
 
 func writeIn(t *testing.T, dir, name, content string) {
@@ -36,6 +37,7 @@ func (h *hookCluster) wantData(node, dir string) {
 }
 
 func TestNodeDirectory(t *testing.T) {
+	peertest.Short(t)
 	const file = `services:
   web:
     image: "app:1"

@@ -69,6 +69,7 @@ func wantBuilds(t *testing.T, dir string, step baseStep, run func(args []string)
 }
 
 func TestChangedBaseRebuildsItsUsers(t *testing.T) {
+	testkit.Long(t)
 	const first = "shop-base@1 shop-app@1 shop-other@1"
 	for name, c := range map[string]struct {
 		keysOfWeb string

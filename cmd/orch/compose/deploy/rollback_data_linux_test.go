@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
@@ -48,6 +49,7 @@ func (h *hookCluster) wantService(name, want string) {
 }
 
 func TestRollbackKeepsMounts(t *testing.T) {
+	peertest.Short(t)
 	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
 		h.release("db: image: db:1, environment: [V=1], volumes: ['old:/d']", "backup: image: tar:1, volumes: ['old:/d:ro']")
 		h.release("db: image: db:1, environment: [V=2], volumes: ['new:/d']", "backup: image: tar:2, volumes: ['new:/d:ro']")

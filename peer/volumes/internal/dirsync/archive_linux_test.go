@@ -126,6 +126,7 @@ func TestArchiveKeepsRandomTrees(t *testing.T) {
 }
 
 func TestArchiveIsCompatibleWithGNUTar(t *testing.T) {
+	testkit.Long(t)
 	source := variedTree(t)
 	sparse := strings.Repeat("long/", 25) + "sparse"
 	writeSparse(t, filepath.Join(source, sparse), 110<<20, 0, 18<<20, 36<<20, 54<<20, 72<<20, 90<<20+5)
