@@ -175,6 +175,7 @@ func TestShutdownEndsStreams(t *testing.T) {
 }
 
 func TestShutdownCutsAReaderThatDoesNotRead(t *testing.T) {
+	testkit.Long(t)
 	f := newFake()
 	f.follow = make(chan api.LogLine)
 	srv := serve(t, f, nil)

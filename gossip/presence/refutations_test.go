@@ -9,12 +9,14 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip/presence"
 	"github.com/exitae337/orchestergo/gossip/transport/memnet"
 )
 
 // A node hears that another is suspected, and stalls while that one refutes it. The other node's next stall is still no death.
 func TestSimMissedRefutation(t *testing.T) {
+	testkit.Long(t)
 	inCluster(t, 1, 7, presence.ProfileLAN, func(t *testing.T, sim *memnet.Net, nodes []*memberNode) {
 		victim, accuser := nodes[1], nodes[2]
 		pass := func(d time.Duration) {

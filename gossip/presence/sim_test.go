@@ -168,6 +168,7 @@ func TestSimLastOfFive(t *testing.T) {
 }
 
 func TestSimPartitionHeals(t *testing.T) {
+	testkit.Long(t)
 	inCluster(t, 2, 10, presence.ProfileFast, func(t *testing.T, net *memnet.Net, nodes []*memberNode) {
 		time.Sleep(5 * time.Second)
 		left, right := nodes[:9], nodes[9:]

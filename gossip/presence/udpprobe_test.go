@@ -98,6 +98,7 @@ func TestUDPProbe(t *testing.T) {
 // TestUDPProbeOnTheWire stands between two nodes. It delays a probe until several copies have
 // arrived, and sends changed and repeated datagrams.
 func TestUDPProbeOnTheWire(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	helper, _ := startProber(t, 1, "helper")
 	_, asker := startProber(t, 1, "asker")

@@ -148,6 +148,7 @@ func TestStreamLimitOfOnePeer(t *testing.T) {
 }
 
 func TestFloodOfPushes(t *testing.T) {
+	testkit.Long(t)
 	a := newAttack(t, nil)
 	base := used()
 	deaf := make([]network.Stream, 64)

@@ -221,6 +221,7 @@ func TestReceiveAfterASync(t *testing.T) {
 }
 
 func TestManyNodesForwardChanges(t *testing.T) {
+	testkit.Long(t)
 	nodes := startCluster(t, 20, func(c *replica.Config) { c.SyncEvery = 500 * time.Millisecond })
 	job := jobRecord("web", 7, 1, "a")
 	ack, err := nodes[0].Replicate(t.Context(), 3, job)

@@ -22,6 +22,7 @@ func bigRecord() gossip.Record {
 
 // A store with a full disk promises nothing, and later writes the last version of all that it was given.
 func TestStoreOutlastsFullDisk(t *testing.T) {
+	testkit.Long(t)
 	path := tablePath(t)
 	s, _, _ := openStore(t, path)
 	s.LimitSize(smallFile)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/gossip/members"
@@ -124,6 +125,7 @@ func asJSON(t *testing.T, v any) string {
 
 // Whoever has asked for a World sees the same in it however much the node goes on.
 func TestAWorldStaysAsItIs(t *testing.T) {
+	testkit.Long(t)
 	for seed := range uint64(5) {
 		c, now, states := mixedCore(t, seed, 60), time.Now(), map[string]int{}
 		all := func(w *world.World) (shown []string) {

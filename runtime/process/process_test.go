@@ -462,6 +462,7 @@ func killAgent(t *testing.T, dir string, command ...string) {
 
 // If an agent dies while it starts a task, either the attempt exists or no process runs.
 func TestAgentDiesWhileStarting(t *testing.T) {
+	testkit.Long(t)
 	outcomes := map[int]int{}
 	for i := range 20 {
 		dir := t.TempDir()

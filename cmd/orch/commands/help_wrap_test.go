@@ -25,6 +25,7 @@ func unwrapped(text string) string {
 }
 
 func TestHelpFits80Columns(t *testing.T) {
+	testkit.Long(t)
 	for _, name := range append(commands.Names(), "", "help", "formats", "environment", "exit-codes") {
 		for line := range strings.SplitSeq(printedHelp(t, "help "+name), "\n") {
 			if got := utf8.RuneCountInString(line); got > 80 {

@@ -23,6 +23,7 @@ func doubling(n int) string {
 }
 
 func TestExpandedVariablesHaveALimit(t *testing.T) {
+	testkit.Long(t)
 	const want = "the variables expand to more than the limit of 64 MiB"
 
 	for name, files := range usesOfVariables {

@@ -47,6 +47,7 @@ const (
 // Some clients do not read their streams. These are cut, while the others miss no event. The memory
 // stays bounded, and other requests do not wait.
 func TestAThousandStreams(t *testing.T) {
+	testkit.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := serve(t)
 		before := heap()

@@ -85,6 +85,7 @@ func TestNextUpdateHasAWriteThatLandsLate(t *testing.T) {
 
 // Files change between each round and its pause, where only the kernel's reports tell of them. Connections break now and then.
 func TestWatchedVolume(t *testing.T) {
+	testkit.Long(t)
 	replicate.AllAreLarge(t)
 	nodes, rng := newNodes(t, 3), mathrand.New(mathrand.NewPCG(1, 0))
 	primary, others := nodes[0], nodes[1:]

@@ -327,6 +327,7 @@ func TestTooLate(t *testing.T) {
 
 // TestBusy has a node that takes long to answer the first message.
 func TestBusy(t *testing.T) {
+	testkit.Long(t)
 	replicate.SetKeepaliveInterval(time.Millisecond)
 	primary, b := newPair(t)
 	primary.write(t, "db", "large", strings.Repeat("x", 100<<20))

@@ -143,6 +143,7 @@ func TestPromotionForAnotherNodeWaitsForItsRecord(t *testing.T) {
 }
 
 func TestAbandonedFailoverKeepsVolumeThatMayBeUsed(t *testing.T) {
+	testkit.Long(t)
 	markSent := func(p *paths.Parent) error { return p.MarkTransferred(p.Data) }
 	for name, use := range map[string]func(*testing.T, *node){
 		"record is stored": func(_ *testing.T, b *node) { b.original.Store(true) },

@@ -175,6 +175,7 @@ func (r *rig) churn(i int) {
 
 // TestVerifyAtEachStep verifies and checks an intact copy at each step of its updates.
 func TestVerifyAtEachStep(t *testing.T) {
+	testkit.Long(t)
 	r := memoryRig(t)
 	r.churn(0)
 	r.update()

@@ -38,6 +38,7 @@ func (r *rig) change(names map[string]dirsync.Entry, steps ...dirsync.Step) {
 
 // TestManyNames has an index with a base. An update allocates little, and deletions hide the keys of the base.
 func TestManyNames(t *testing.T) {
+	testkit.Long(t)
 	r, want := newRig(t), map[string]dirsync.Entry{}
 	more := func(n int) map[string]dirsync.Entry {
 		change := map[string]dirsync.Entry{}

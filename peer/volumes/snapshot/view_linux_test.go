@@ -44,6 +44,7 @@ func (v views) check(t *testing.T) {
 
 // TestViewStandsStill has views of many snapshots at once. In the end the copies are promoted, and tasks write to the volumes.
 func TestViewStandsStill(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	p, rng := newPair(t), rand.New(rand.NewPCG(1, 2))
 	defer p.close()

@@ -76,11 +76,13 @@ func TestScripts(t *testing.T) {
 				t.Error(err)
 			}
 
-			seeds := append(slices.Clone(tellingSeeds[s.Name]), 5000)
-			if testing.Short() {
-				seeds = seeds[:1]
+			// A short run has only the scripts of the most important rules.
+			if !slices.ContainsFunc(mutations, func(m mutation) bool { return m.script == s.Name }) {
+				testkit.Long(t)
 			}
-			for _, seed := range seeds {
+
+			keeps(t, s.Plan(5000))
+			for _, seed := range tellingSeeds[s.Name] {
 				keeps(t, s.Plan(seed))
 			}
 		})

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // These tests show that the checks of a year are not blind. A general check has to fail, and no expectation of the script.
@@ -168,6 +170,7 @@ func TestComposeRunUsesTheDirectoryThatTheFileHasNow(t *testing.T) {
 }
 
 func TestYearNoticesAnEmptyVolumeOfAnImage(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	for emptied, want := range map[bool]check{false: "", true: checkUnnamed} {
 		_, found := try(t, setup{machines: 1}, func(y *year) {

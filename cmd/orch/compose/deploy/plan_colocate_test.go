@@ -95,6 +95,7 @@ func deployTo(t *testing.T, c console.Client, args ...string) clitest.Result {
 
 // TestDeployMakesEachVolumeOnce draws projects whose steps and services share new volumes, and the order in which they start.
 func TestDeployMakesEachVolumeOnce(t *testing.T) {
+	testkit.Long(t)
 	nodes := groupCluster(t, "").NodeList
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 0))

@@ -72,6 +72,7 @@ const (
 )
 
 func TestBuildIsForTheNodesOfTheService(t *testing.T) {
+	testkit.Long(t)
 	for name, tt := range map[string]struct{ added, want string }{
 		"platform":              {"    platform: linux/riscv64\n", ofM2},
 		"own platform":          {"    platform: " + ofM1 + "\n", ofM1},

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
 
 func TestBuildProgress(t *testing.T) {
+	testkit.Long(t)
 	clitest.Shop(t, "services:\n  web: {build: {dockerfile_inline: FROM scratch}}\n")
 	program(t, "docker", `#!/bin/sh
 [ "$3" = --help ] && [ "$BUILDKIT_PROGRESS" != json ] && echo rawjson

@@ -10,6 +10,7 @@ import (
 )
 
 func TestDeployRefusesHugeFiles(t *testing.T) {
+	testkit.Long(t)
 	const limit = "larger than the limit of 16 MiB"
 	for name, want := range map[string]string{"compose.yaml": limit, ".env": limit, "web.env": limit, "key": "at most 512000",
 		"labels": limit, "base.yaml": limit, "more/a.yaml": limit, "more/b.yaml": limit} {

@@ -37,6 +37,7 @@ func quietly(round func()) { dirtest.Age(); round() }
 // A tree and a directory beside it are changed at random. Files and directories also leave the tree, come back, and have links
 // outside. The disk is one of its own, so that no other test floods the reports.
 func TestReportedChanges(t *testing.T) {
+	testkit.Long(t)
 	disk := dirtest.Disk(t, "mkfs.ext4", "-q")
 	for seed := range uint64(6) {
 		top, rng := filepath.Join(disk, strconv.FormatUint(seed, 10)), rand.New(rand.NewPCG(seed, 0))

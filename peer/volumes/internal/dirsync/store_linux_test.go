@@ -103,6 +103,7 @@ func (s *store) renumber(dir string, rng *rand.Rand) {
 
 // Two stores with file IDs of their own follow a busy tree through one source, which sends them only the entries that change.
 func TestStoresWithAnyIDs(t *testing.T) {
+	testkit.Long(t)
 	for seed := range uint64(10) {
 		dir, rng, a, b := t.TempDir(), rand.New(rand.NewPCG(seed, 0)), newStore(t), newStore(t)
 		mutate := func() {
