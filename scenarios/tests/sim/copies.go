@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"math/rand/v2"
@@ -10,9 +9,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/effect"
-	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/status"
 )
 
@@ -175,9 +172,4 @@ func (s *Sim) checkCopyDeletion(h *host, name string) {
 func (w *worker) readSnapshotTime(e *effect.ReadSnapshotTime, done func(error)) {
 	e.SnapshotTime = w.host.engine.snapshotTime(e.Volumes)
 	done(nil)
-}
-
-// isCopy reports whether r is the volume record of a copy.
-func isCopy(r gossip.Record) bool {
-	return strings.HasPrefix(r.Key, record.VolumePrefix) && bytes.Contains(r.Value, []byte(`"copy":true`))
 }

@@ -1,11 +1,9 @@
 package sim
 
 import (
-	"encoding/json"
 	"math/rand/v2"
 	"time"
 
-	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
@@ -63,15 +61,4 @@ func (s *Sim) missedSchedule(view *core.Core) string {
 		return "unrun: " + jobScheduled + " has not run"
 	}
 	return ""
-}
-
-// timed returns a record of jobScheduled as change makes it. Others stay as they are.
-func timed(r gossip.Record, change func(*record.Job)) gossip.Record {
-	var j record.Job
-	if r.Key != record.JobKey(jobScheduled) || json.Unmarshal(r.Value, &j) != nil || j.Timer.BasedOn == (gossip.Stamp{}) {
-		return r
-	}
-	change(&j)
-	r.Value, _ = json.Marshal(j) // it was JSON before
-	return r
 }
