@@ -68,6 +68,3 @@ func kindOfMigrationError(text string) reason.Kind {
 	}
 	return ""
 }
-
-// CausedBy reports whether a failure of the given slot's task caused the rollback. A stored rollback names the task only in its message.
-func (r *Rollback) CausedBy(k SlotKey) bool { return strings.HasPrefix(r.Why, k.String()+": ") }

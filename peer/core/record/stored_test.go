@@ -81,10 +81,3 @@ func TestKindsOfOldSentences(t *testing.T) {
 		}
 	}
 }
-
-func TestRollbackCausedBy(t *testing.T) {
-	back := &record.Rollback{Why: "web.10: exited with code 1"}
-	if !back.CausedBy(record.SlotKey{Job: "web", Slot: 10}) || back.CausedBy(record.SlotKey{Job: "web", Slot: 1}) {
-		t.Errorf("%q is not taken for a failure of web.10 alone", back.Why)
-	}
-}
