@@ -26,6 +26,9 @@ var ProgramNotFound = notFoundBy
 // machine alone.
 func NotLocal(kind string) bool { return notLocal.MatchString(kind) }
 
+// StricterHostIP chooses between the default addresses of an engine.
+var StricterHostIP = stricterHostIP
+
 // MissingLimits returns the log settings that an engine's own lack.
 var MissingLimits = missingLimits
 

@@ -2,12 +2,14 @@ package docker_test
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/runtime/docker"
 )
 
 // For the engine one port on two addresses is two ports, and 0.0.0.0 includes IPv6
@@ -48,5 +50,27 @@ func TestPublishOnAnAddress(t *testing.T) {
 	if err := start("far", far); err == nil ||
 		!strings.HasSuffix(err.Error(), fmt.Sprintf("port %d cannot be published on %s: this node does not have that address", port, far)) {
 		t.Errorf("on an address of no machine: %v", err)
+	}
+}
+
+func TestStricterHostIP(t *testing.T) {
+	for name, tt := range map[string]struct {
+		ofNewNetworks, ofDefaultNetwork string
+		isLocal                         bool
+		want                            string
+	}{
+		"no setting":                    {"", "", true, ""},
+		"all addresses":                 {"0.0.0.0", "0.0.0.0", true, ""},
+		"all IPv6 addresses":            {"::", "", true, "::"},
+		"one address":                   {"", "192.0.2.7", true, "192.0.2.7"},
+		"two addresses":                 {"192.0.2.8", "192.0.2.7", true, "192.0.2.8"},
+		"loopback wins":                 {"192.0.2.8", "127.0.0.1", true, "127.0.0.1"},
+		"an address of a remote engine": {"192.0.2.7", "", false, ""},
+		"loopback of a remote engine":   {"::ffff:127.0.0.1", "", false, "127.0.0.1"},
+	} {
+		want, _ := netip.ParseAddr(tt.want) // zero for ""
+		if got := docker.StricterHostIP(tt.ofNewNetworks, tt.ofDefaultNetwork, tt.isLocal); got != want {
+			t.Errorf("%s: got %v, want %v", name, got, want)
+		}
 	}
 }

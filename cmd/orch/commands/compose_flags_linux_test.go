@@ -9,6 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/peer/peertest"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/fake"
 )
@@ -238,5 +239,24 @@ func TestRunRemovesOrphans(t *testing.T) {
 
 		r.must(compose + "run -d --name second --remove-orphans web")
 		r.must("jobs -o name").WantOut(t, "first\nsecond\nshop-web\n")
+	})
+}
+
+func TestRenewalSparesTheVolumesOfDependencies(t *testing.T) {
+	peertest.Short(t)
+	const file = `
+services:
+  db: {image: db, volumes: [/data]}
+  web: {image: web, volumes: [/modules], depends_on: [db]}
+`
+	withAnonymous(t, func(t *testing.T, r anonymousRig) {
+		compose := composeIn(t, file)
+		r.must(compose + "up -d")
+		r.writeAt("shop-db.0", "/data")
+		r.writeAt("shop-web.0", "/modules")
+
+		r.must(compose + "up -d -V web")
+		r.wantAt("shop-db.0", "/data", "shop-db.0")
+		r.wantAt("shop-web.0", "/modules", "")
 	})
 }
