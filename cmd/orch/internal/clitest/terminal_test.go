@@ -49,7 +49,8 @@ func wantFit(t *testing.T, width int, text string) {
 }
 
 func TestTablesFitTheTerminal(t *testing.T) {
-	for _, line := range []string{"nodes", "ps", "jobs", "services", "history web", "stats --no-stream", "volume ls", "scenario list"} {
+	for _, line := range []string{"nodes", "ps", "ps -o wide", "jobs", "services", "history web", "stats --no-stream", "volume ls",
+		"scenario list"} {
 		for _, width := range []int{60, 80, 120} {
 			wantFit(t, width, inTerminal(width, line))
 		}
@@ -74,8 +75,10 @@ func TestPsAndNodesFit80Columns(t *testing.T) {
 	}{
 		{"web.0", "vps1", "", []api.Port{port(80)}, "*:80->80/tcp"},
 		{"shop-postgres.0", "hetzner-fsn1-02", "healthy", []api.Port{port(5432)}, "*:5432->5432/tcp"},
-		{"shop-caddy.0", "prod-worker-01", "healthy", []api.Port{port(80), port(443)}, "*:80->80/tcp, *:443->443/tcp"},
+		{"shop-caddy.0", "prod-worker-01", "healthy", []api.Port{port(80), port(443)}, "*:443->443/tcp"},
 		{"monitoring-grafana.0", "ip-172-31-20-114", "healthy", []api.Port{port(3000)}, "*:3000->3000/tcp"},
+		{"customer-portal-frontend.0", "n2", "", []api.Port{port(18080), port(18443), port(19000)}, "*:19000->19000/tcp"},
+		{"customer-portal-staging-background-worker.0", "prod-worker-01", "healthy", []api.Port{port(15432)}, "*:15432->15432/tcp"},
 	} {
 		t.Run(tt.task, func(t *testing.T) {
 			task := clitest.Task(0, api.Running, tt.node)

@@ -42,10 +42,11 @@ func printed(t *testing.T, width int, o output.Options) string {
 
 func TestTableFitsTheTerminal(t *testing.T) {
 	const allColumns = `
-TASK    STATE    MEMORY  AGE  REASON
+TASK    STATE    MEMORY  AGE
 web.0   running  64MiB   2m
 日本.1  pending  1GiB    3s
-  no node has capacity; see: orch explain web.1
+  REASON: no node has capacity; see: orch explain
+  web.1
 `
 	for _, tt := range []struct {
 		name    string
@@ -67,17 +68,23 @@ web.0   running  2m
 (-o wide shows MEMORY)
 `},
 		{"hiding is not enough", 40, onTerminal, `
-TASK    STATE    REASON
-web.0   running
-日本.1  pending
-  no node has capacity; see: orch
-  explain web.1
-(-o wide shows MEMORY, AGE)
-`},
-		{"the other columns are too wide", 20, output.Options{Format: "wide"}, `
-TASK    STATE    MEMORY  AGE  REASON
+TASK    STATE    MEMORY  AGE
 web.0   running  64MiB   2m
-日本.1  pending  1GiB    3s   no node has capacity; see: orch explain web.1
+日本.1  pending  1GiB    3s
+  REASON: no node has capacity; see:
+  orch explain web.1
+`},
+		{"several columns go below", 22, output.Options{Format: "wide"}, `
+TASK    STATE
+web.0   running
+  MEMORY: 64MiB
+  AGE: 2m
+日本.1  pending
+  MEMORY: 1GiB
+  AGE: 3s
+  REASON: no node has
+  capacity; see: orch
+  explain web.1
 `},
 		{"-o wide", 50, output.Options{Format: "wide", MaxCell: 60}, allColumns},
 		{"--no-trunc", 50, output.Options{Format: "table"}, allColumns},
@@ -161,12 +168,7 @@ func TestFitLosesNothing(t *testing.T) {
 		if !slices.Equal(sortedWords(got), sortedWords(plain)) {
 			t.Errorf("got %q, want the words of %q", got, plain)
 		}
-
-		var others output.Table // with the narrowest possible last column
-		for _, row := range table.Rows {
-			others.Add(append(slices.Clone(row[:columns-1]), "x")...)
-		}
-		if slices.ContainsFunc(got, tooWide) && !slices.ContainsFunc(others.Lines(), tooWide) {
+		if slices.ContainsFunc(got, tooWide) {
 			t.Errorf("got %q, want at most %d columns", got, width)
 		}
 		if !slices.ContainsFunc(plain, tooWide) && !slices.Equal(got, plain) {
