@@ -15,6 +15,7 @@ var full = flag.Bool("page.full", false, "show 30 nodes with 400 tasks, and foll
 
 // TestCrowd shows a large cluster, and kills five of its nodes.
 func TestCrowd(t *testing.T) {
+	testkit.Integration(t)
 	if !*full {
 		t.Skip("starts 30 nodes: make test-all")
 	}
