@@ -28,7 +28,7 @@ linters:
     forbidigo:
       forbid:
         - pattern: ^time\.Sleep$
-          msg: wait for what you wait for (a channel, a deadline loop), or use testing/synctest
+          msg: wait for what you wait for (a channel, a deadline loop), or use testkit.InVirtualTime
         - pattern: ^time\.(Now|Since|Until|After|AfterFunc|NewTimer|NewTicker|LoadLocation)$
           msg: in peer/core the time is an argument
         - pattern: ^os\.(Root\.)?Remove(All)?$

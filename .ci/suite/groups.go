@@ -69,12 +69,12 @@ var groups = []group{
 	},
 	{
 		name: "drivers", target: "test-all", about: "the drivers on real engines, under the race detector",
-		dirs: []string{"runtime", "runtime/docker"}, docker: dockertest.DefaultFlavor(), race: true,
+		dirs: []string{"runtime", "runtime/docker"}, docker: dockertest.DefaultFlavor(), race: true, skips: []string{raceSkip},
 	},
 	{
 		name: "race", target: "test-all", about: "the short tests of concurrent packages, under the race detector",
 		dirs: concurrent, repeats: true, short: true, race: true, wide: true,
-		skips: append([]string{`: tests in virtual time do not work with the race detector$`}, shortSkips...),
+		skips: append([]string{raceSkip}, shortSkips...),
 	},
 	{
 		name: "classic", target: "test-stores", about: "what differs on Docker's classic image store",
@@ -106,6 +106,9 @@ var groups = []group{
 
 // shortSkips are the skips of a short run. The group that owns the package runs these tests.
 var shortSkips = []string{`: ` + testkit.ShortSkip + `$`, `: integration test; `}
+
+// raceSkip is the skip of a test in virtual time under the race detector. The group short runs those of the group drivers.
+const raceSkip = `: ` + testkit.RaceSkip + `$`
 
 // concurrent are the directories whose packages share the most between goroutines. TestNoDataRaces covers whole nodes.
 var concurrent = []string{

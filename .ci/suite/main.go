@@ -220,8 +220,7 @@ func goFlags(g group) []string {
 		flags = append(flags, fmt.Sprint("-count=", *count))
 	}
 	if g.race {
-		// The detector may crash if the timers of a test in virtual time fire on several threads: go.dev/issue/78156.
-		flags = append(flags, "-race", "-cpu=1", "-parallel=2")
+		flags = append(flags, "-race")
 	}
 	if g.wide {
 		flags = append(flags, fmt.Sprint("-p=", runtime.GOMAXPROCS(0)+2))

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/attach"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // pipe is one end of a connection in memory that holds one message in each direction.
@@ -71,7 +71,7 @@ func run(t *testing.T, stdin io.Reader, control <-chan api.ExecControl, do comma
 
 // A command gets all of its input, however much there is, and the client all output.
 func TestStreams(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		input := strings.Repeat("0123456789abcdef", 3*attach.Window/16) + "{"
 		stdout, stderr, end, err := run(t, strings.NewReader(input), nil, func(_ context.Context, c api.ExecClient) (api.ExecEnd, error) {
 			_, err := io.Copy(c.Stdout, c.Stdin)
@@ -86,7 +86,7 @@ func TestStreams(t *testing.T) {
 
 // A command that reads nothing still gets signals, and its client learns of the end.
 func TestSignalWithFullInput(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		control := make(chan api.ExecControl)
 		go func() {
 			time.Sleep(time.Minute)
@@ -109,7 +109,7 @@ func TestSignalWithFullInput(t *testing.T) {
 
 // A refusal arrives as it is.
 func TestRefusal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		_, _, _, err := run(t, strings.NewReader(""), nil, func(context.Context, api.ExecClient) (api.ExecEnd, error) {
 			return api.ExecEnd{}, api.Errorf(api.NotRunning, "it has ended").WithHint("look")
 		})
@@ -122,7 +122,7 @@ func TestRefusal(t *testing.T) {
 
 // If the connection breaks, the command ends and the client gets an error.
 func TestBrokenConnection(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		client, server, cut := connect(t)
 		served, ended := make(chan error, 1), make(chan error, 1)
 		go func() {
@@ -148,7 +148,7 @@ func TestBrokenConnection(t *testing.T) {
 
 // A client that sends more input than it may is cut off, so that it cannot fill the node's memory.
 func TestFlood(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		client, server, _ := connect(t)
 		go func() {
 			for client.Write(t.Context(), make([]byte, 32<<10)) == nil { // each begins with the byte of stdin

@@ -10,6 +10,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/attach"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // replay is a connection that delivers some messages and then ends. It drops what is written to it.
@@ -50,7 +51,7 @@ func FuzzNodeMessages(f *testing.F) {
 	f.Add([]byte("{\"stdin\":9223372036854775807}\n{\"stdin\":1}"))
 	f.Add([]byte("\n\x00in\n\x03"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			var stdout, stderr bytes.Buffer
 			conn := newReplay(b)
 			_, err := attach.Run(t.Context(), conn, api.Exec{}, api.ExecClient{Stdout: &stdout, Stderr: &stderr})
@@ -74,7 +75,7 @@ func FuzzClientMessages(f *testing.F) {
 	f.Add([]byte("\x00in\n\x01out"))
 	f.Add(bytes.Repeat([]byte("{}\n"), 20))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			var got bytes.Buffer
 			var unfinished error
 			conn := newReplay(b)

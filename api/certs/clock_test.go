@@ -3,7 +3,6 @@ package certs_test
 import (
 	"crypto/tls"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api/testkit"
@@ -13,7 +12,7 @@ import (
 func TestCertificateAfterTheClockWasSetBack(t *testing.T) {
 	i := issuer(t, 1)
 	for _, ahead := range []time.Duration{365 * 24 * time.Hour, 0} {
-		synctest.Test(t, func(t *testing.T) { // each begins at the same time
+		testkit.InVirtualTime(t, func(t *testing.T) { // each begins at the same time
 			time.Sleep(ahead)
 			c, err := i.Certificate(&tls.ClientHelloInfo{ServerName: "node"})
 			testkit.Must(t, err)

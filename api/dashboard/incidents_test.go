@@ -8,11 +8,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/dashboard"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // outage is a shop with three nodes, to which a test makes things happen in virtual time. Its
@@ -142,7 +142,7 @@ func TestCountdownNeedsACopy(t *testing.T) {
 		"network storage":     {[]api.VolumeCopy{{Name: "data", Node: nodeID(n2), Shared: true}}, true},
 		"unknown":             {nil, true},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			o := newOutage()
 			o.job.Copies, o.job.FailoverAfter = 1, api.Duration(time.Minute)
 			o.job.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}
@@ -278,7 +278,7 @@ func TestIncidents(t *testing.T) {
 		"an old repair":     {steps: []step{dead, lost, placed, running}, then: func(*outage) { time.Sleep(2 * time.Hour) }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.InVirtualTime(t, func(t *testing.T) {
 				o := newOutage()
 				p := dashboard.New(o, nil)
 				for _, s := range c.steps {
@@ -300,7 +300,7 @@ func TestIncidents(t *testing.T) {
 }
 
 func TestRepairIsDrawn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		o := newOutage()
 		o.nodes[n3].Name = "<script>"
 		o.do(silent)
@@ -314,7 +314,7 @@ func TestRepairIsDrawn(t *testing.T) {
 
 // A task that reclaims its slot has been running since before its placement, and one record reports both.
 func TestReclaimedTaskIsDrawnOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		o := newOutage()
 		o.do(silent, superseded, placed, running)
 		o.do(step{api.EventTaskSuperseded, n3}, step{api.EventTaskPlaced, n2}, step{api.EventTaskRunning, n2})
@@ -335,7 +335,7 @@ func TestReclaimedTaskIsDrawnOnce(t *testing.T) {
 
 func TestChartOfASlowRepair(t *testing.T) {
 	for delay, tick := range map[time.Duration]string{2 * time.Minute: ">150 s<", 10 * time.Minute: ">10 min<"} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			o := newOutage()
 			o.do(silent, dead, lost)
 			time.Sleep(delay)
@@ -347,7 +347,7 @@ func TestChartOfASlowRepair(t *testing.T) {
 }
 
 func TestUnequalRepairsAreARange(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		o := newOutage()
 		second := o.task.Task
 		second.ID = "shop-db.1"
@@ -367,7 +367,7 @@ func TestJobWithoutTasksIsDown(t *testing.T) {
 }
 
 func TestForecast(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		o := newOutage()
 		shows(t, o, "?node=n2", "If this node fails", "1 task would stay down, 2 tasks would move.", ">db.0<", "&lt;script", ">web.1<")
 

@@ -10,11 +10,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/dashboard"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // nasty is text that would run as a script if the page took it for HTML.
@@ -169,7 +169,7 @@ func TestHeadline(t *testing.T) {
 }
 
 func TestHeadlineFollowsWithoutWrites(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		s := newShop()
 		p := dashboard.New(s, unchanged)
 		viewOf(t, p, admin, "")

@@ -135,7 +135,7 @@ func TestWritesOfARollbackAreLoggedWithItsClient(t *testing.T) {
 }
 
 func TestRefusedTokensAreLoggedAtALimitedRate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		s := newAuditedServer(projects(), nil)
 		for range 20 {
 			for _, target := range []string{"GET /v1/tokens", "DELETE /v1/jobs/shop-web?dry_run"} {
@@ -182,7 +182,7 @@ func TestExecReportsTheRemovalOfItsToken(t *testing.T) {
 
 // An API that needs no token must not make an admin of a browser whose code is used or whose session has expired.
 func TestSpentSignInsAreRefused(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		s := newAuditedServer(projects(), func(cfg *rest.Config) { cfg.Token = "" })
 		code := s.signIn(t, "/v1/session/code", api.TokenPrefix+"READ")
 		session := s.signIn(t, "/v1/session", code)
@@ -215,7 +215,7 @@ func TestStreamsEndWithTheirRights(t *testing.T) {
 		{"GET /v1/jobs/shop-web/logs?follow", "move", api.Forbidden},
 		{"GET /v1/jobs/shop-web/logs?follow", "remove", ""}, // its tasks still write while they stop
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			var isRevoked atomic.Bool
 			s := newAuditedServer(silentTasks{projects()}, func(cfg *rest.Config) {
 				cfg.Tokens = func(value string) (api.Token, bool) { return tokens[value], !isRevoked.Load() }

@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -108,7 +107,7 @@ func TestAddressThatHangs(t *testing.T) {
 			call: read, requests: [2]int32{2, 0}, seconds: 7.5,
 		},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			var first, second atomic.Int32
 			dialers := map[string]rest.DialFunc{"first": tt.first.dialer(t, &first), "second": tt.second.dialer(t, &second)}
 			c, err := rest.NewClientWithDialers([]string{"first", "second"}, "", dialers)

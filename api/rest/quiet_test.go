@@ -5,17 +5,17 @@ package rest_test
 import (
 	"net/http/httptest"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // TestAQuietStreamShowsThatItLives checks that a stream of JSON lines without news has an empty
 // line now and then.
 func TestAQuietStreamShowsThatItLives(t *testing.T) {
 	for accept, want := range map[string]string{"application/x-ndjson": "\n\n", "text/plain": ""} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			f := newFake()
 			f.follow = make(chan api.LogLine)
 			go func() {

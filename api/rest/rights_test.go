@@ -12,6 +12,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // tokens are the tokens of a server in these tests, by value.
@@ -183,7 +184,7 @@ func TestSessionsHaveTheRightsOfTheirToken(t *testing.T) {
 
 // A stream ends soon after its token was removed.
 func TestStreamsEndWithTheirToken(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		var removed atomic.Bool
 		f := newFake()
 		f.happens = make(chan api.Event)

@@ -5,17 +5,17 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // The sessions, codes and streams that come from a session end when it does.
 func TestSessionsEndWithTheFirst(t *testing.T) {
 	for _, token := range []string{"secret", api.TokenPrefix + "READ"} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			f := newFake()
 			f.happens = make(chan api.Event)
 			cfg := rest.Config{Service: f, View: testView, Log: silent(), Token: "secret", SessionKey: "key"}

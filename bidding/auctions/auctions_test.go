@@ -53,7 +53,7 @@ type cluster struct {
 // inCluster runs a test in virtual time, so that no deadline of an auction depends on how busy the machine is.
 func inCluster(t *testing.T, test func(*testing.T, *cluster)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(5 * time.Minute) }) // for the goroutines of the closed hosts to end
 		test(t, &cluster{t: t, net: memnet.New(1)})
 	})

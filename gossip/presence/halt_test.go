@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api/testkit"
@@ -109,7 +108,7 @@ func TestHaltEndsWithReturn(t *testing.T) {
 
 // After a power cut of all nodes, the one that comes back knows the others only from its peer book.
 func TestUnseenMemberIsHalted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		net := memnet.New(1)
 		nodes := startSims(t, net, 2, presence.ProfileLAN)
 		book := filepath.Join(t.TempDir(), "peers.json")

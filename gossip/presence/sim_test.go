@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
@@ -65,7 +64,7 @@ func startSims(t *testing.T, net *memnet.Net, count int, profile presence.Profil
 
 // inCluster runs a test in virtual time, once all its nodes see each other. The seed is that of the network.
 func inCluster(t *testing.T, seed int64, count int, profile presence.Profile, test func(*testing.T, *memnet.Net, []*memberNode)) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		net := memnet.New(seed)
 		nodes := startSims(t, net, count, profile)
 		within(t, 30*time.Second, "the nodes form a cluster", func() bool { return allSee(nodes, count) })
@@ -126,7 +125,7 @@ func TestSimDeathOfOneOfTen(t *testing.T) {
 
 // Serf panics when it is shut down while it leaves. Here the caller of Leave gives up early.
 func TestSimLeaveOutlivesItsCaller(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		nodes := startSims(t, memnet.New(3), 2, presence.ProfileFast)
 		stays, goes := nodes[0], nodes[1]
 		within(t, 10*time.Second, "both see 2", func() bool { return allSee(nodes, 2) })
@@ -245,7 +244,7 @@ func TestSimTagsReachAll(t *testing.T) {
 }
 
 func TestSimJoinIsQuickToGiveUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		net := memnet.New(4)
 		mute := net.Node("mute")
 		if _, err := mute.Listen(memnet.GossipPort); err != nil { // accepts connections, and never answers

@@ -154,7 +154,7 @@ func (c caller) RemoteAddr() net.Addr {
 
 // atGate runs a test with a gate for four streams, at most three from one address.
 func atGate(t *testing.T, test func(t *testing.T, g presence.TestGate, call func(addr string) net.Conn)) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		g, err := presence.NewTestGate(memberKey(1), 4, 3)
 		testkit.Must(t, err)
 		defer g.Close()

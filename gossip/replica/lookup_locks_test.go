@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/gossip"
 )
 
@@ -36,7 +37,7 @@ func TestTopicLocks(t *testing.T) {
 		"a repeated request": {[]caller{first, first}, []string{"true 0s"}},
 		"a dead holder":      {[]caller{{"web", "a", ms, time.Hour}, {"web", "b", time.Minute, 0}}, []string{"true 1s"}},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			var locks topicLocks
 			var callers sync.WaitGroup
 			began := time.Now()
@@ -70,7 +71,7 @@ func TestLockExpiresWithItsLease(t *testing.T) {
 		"the whole lease":       {lockLease, true},
 		"a host that has slept": {time.Hour, true},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			var arbiter topicLocks
 			lock := Lock{Lookup: &Lookup{began: time.Now()}}
 			arbiter.enqueue("web", "stalled")

@@ -19,7 +19,7 @@ import (
 )
 
 func inVirtualTime(t *testing.T, test func(*testing.T)) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(5 * time.Minute) }) // until libp2p's goroutines have ended
 		test(t)
 	})

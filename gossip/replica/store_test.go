@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -107,7 +106,7 @@ func TestStoreCommitsLazilyByItself(t *testing.T) {
 }
 
 func TestStoreInUse(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		path := tablePath(t)
 		openStore(t, path)
 		start := time.Now()

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
@@ -55,7 +54,7 @@ type pair struct {
 // withPair runs a test in virtual time, where the pauses between attempts cost nothing.
 func withPair(t *testing.T, test func(*testing.T, pair)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(5 * time.Minute) }) // for the goroutines of the closed hosts to end
 		network := memnet.New(1)
 		open := func(name string) p2ptest.TunnelHost {

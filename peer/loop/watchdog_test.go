@@ -4,12 +4,12 @@ import (
 	"context"
 	"io"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/identity"
 	"github.com/exitae337/orchestergo/peer/loop"
@@ -31,7 +31,7 @@ func TestWatchdog(t *testing.T) {
 		"the node is overloaded": {false, true, 55 * time.Second, time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { watchdogCalls(t, c.others, c.overloaded, c.slow, c.stuck) })
+			testkit.InVirtualTime(t, func(t *testing.T) { watchdogCalls(t, c.others, c.overloaded, c.slow, c.stuck) })
 		})
 	}
 }
@@ -70,7 +70,7 @@ func watchdogCalls(t *testing.T, others, overloaded bool, slow, after time.Durat
 // A node that is too busy to answer whether it coordinates a job is taken to do so. If another
 // node stepped in, both would only have more work.
 func TestBusyNodeTakesCare(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		p, s := still(t, nil)
 		coordinates := func() bool { return p.Coordinates(t.Context(), "web", 1) }
 		if coordinates() {

@@ -65,7 +65,7 @@ func (m *searcher) finds(when string, after time.Duration, want ...string) {
 }
 
 func TestMissingImage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		m := startSearch(t)
 		m.finds("while a node has it", time.Hour)
 		m.hasImage = false

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/monitor"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -36,7 +36,7 @@ func newMachine() *machine {
 }
 
 func TestRates(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		m := newMachine()
 		meter := monitor.NewMeter(m.measure)
 		for _, step := range []struct {
@@ -68,7 +68,7 @@ func TestRates(t *testing.T) {
 }
 
 func TestCallersShareMeasurements(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		m, begun := newMachine(), time.Now()
 		meter := monitor.NewMeter(m.measure)
 		if _, err := meter.Totals(t.Context()); err != nil || m.measured != 1 || time.Since(begun) != 0 {

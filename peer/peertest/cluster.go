@@ -10,7 +10,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
@@ -83,9 +82,6 @@ func Test(t *testing.T, o Options, f func(t *testing.T, c *Cluster)) {
 	t.Helper()
 	skipIfLong(t)
 	t.Parallel()
-	if raceEnabled {
-		t.Skip("tests in virtual time do not work with the race detector")
-	}
 	o.Capacity = cmp.Or(o.Capacity, EightCPUs)
 	o.Driver = cmp.Or(o.Driver, "process")
 	if o.Volumes {
@@ -95,7 +91,7 @@ func Test(t *testing.T, o Options, f func(t *testing.T, c *Cluster)) {
 	if o.Dir == "" {
 		o.Dir = testkit.MemoryDir(t) // is removed after the agents have ended, since they write until then
 	}
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		if o.Volumes {
 			time.Sleep(time.Until(Epoch))
 		}

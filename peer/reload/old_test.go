@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api/testkit"
@@ -29,7 +28,7 @@ func TestStay(t *testing.T) {
 		"the agent dies":      {(*identity.Dir).Close, errAlone, 30 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.InVirtualTime(t, func(t *testing.T) {
 				dir, err := identity.Open(t.TempDir())
 				testkit.Must(t, err)
 				defer dir.Close()
@@ -65,7 +64,7 @@ func TestCountOldInAnUnreadableFolder(t *testing.T) {
 
 func TestStopOldWaits(t *testing.T) {
 	for stays, want := range map[time.Duration]time.Duration{time.Second: time.Second, time.Hour: 4 * time.Second} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			dir := t.TempDir()
 			testkit.Must(t, os.Mkdir(dir+"/"+folder, 0o700))
 			f, err := createLocked(dir + "/reload/b1.old")

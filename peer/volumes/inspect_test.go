@@ -74,7 +74,7 @@ func (m *machine) finds(when string, after time.Duration, want ...string) {
 }
 
 func TestOldCopy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		m := start(t)
 		m.snapshot = time.Now().Add(-time.Hour)
 		m.finds("when the agent starts with an old one", time.Minute, "copy_old data")
@@ -91,7 +91,7 @@ func TestOldCopy(t *testing.T) {
 }
 
 func TestDamagedCopy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		m := start(t)
 		m.finds("while it is intact", 150*time.Minute)
 		if m.checks != 3 {

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -54,7 +53,7 @@ func TestNoEngine(t *testing.T) {
 // inMemory runs a test in virtual time, with a driver whose engine is handler.
 func inMemory(t *testing.T, handler http.HandlerFunc, test func(*testing.T, *docker.Driver)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		machine := memnet.New(1).Node("machine")
 		l, err := machine.Listen(2375)
 		testkit.Must(t, err)

@@ -49,7 +49,7 @@ func story(d *fake.Driver, t0 time.Time) string {
 }
 
 func TestRunsForATimeAndEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		t0 := time.Now()
 		d := driver(fake.Behaviour{StartTakes: 2 * time.Second, Ends: true, RunFor: time.Minute, ExitCode: 3})
 		ctx, cancel := context.WithCancel(t.Context())
@@ -101,7 +101,7 @@ func TestStartFaults(t *testing.T) {
 		{"pull too slow", fake.Behaviour{PullTakes: time.Hour}, context.DeadlineExceeded, time.Minute},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.InVirtualTime(t, func(t *testing.T) {
 				d, t0 := driver(c.does), time.Now()
 				d.SetImage("nginx", false)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -121,7 +121,7 @@ func TestStartFaults(t *testing.T) {
 }
 
 func TestDetachedStartGoesOn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		d := driver(fake.Behaviour{StartTakes: 10 * time.Second, Detached: true})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -139,7 +139,7 @@ func TestDetachedStartGoesOn(t *testing.T) {
 }
 
 func TestPull(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		d, t0 := driver(fake.Behaviour{PullTakes: time.Minute}), time.Now()
 		d.SetImage("nginx", false)
 		never := spec("never")
@@ -185,7 +185,7 @@ func TestStops(t *testing.T) {
 			fake.Behaviour{HangStop: true, Ends: true, RunFor: 4 * time.Second, ExitCode: 1}, nil, 4 * time.Second, 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.InVirtualTime(t, func(t *testing.T) {
 				d, t0 := driver(c.does), time.Now()
 				got, err := d.Start(t.Context(), spec("web"), nil)
 				testkit.Must(t, err)
@@ -203,7 +203,7 @@ func TestStops(t *testing.T) {
 }
 
 func TestStopWhileStarting(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		d := driver(fake.Behaviour{StartTakes: time.Hour})
 		go func() {
 			if c, err := d.Start(t.Context(), spec("web"), nil); err != nil || c.State != runtime.Exited {
@@ -218,7 +218,7 @@ func TestStopWhileStarting(t *testing.T) {
 }
 
 func TestVanishAndFault(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		d := fake.New("n1", "c")
 		c, err := d.Start(t.Context(), spec("web"), nil)
 		testkit.Must(t, err)
@@ -253,7 +253,7 @@ func TestVanishAndFault(t *testing.T) {
 }
 
 func TestReboot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		d := fake.New("n1", "c")
 		seen, err := d.Start(t.Context(), spec("web"), nil)
 		if err != nil || !d.Kill(seen.ID, 1) {

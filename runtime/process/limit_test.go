@@ -11,7 +11,6 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
@@ -160,7 +159,7 @@ func TestLogOfATaskThatHasWrittenATerabyte(t *testing.T) {
 // virtual, so that nobody waits.
 func follow(t *testing.T, d *process.Driver, id string, o api.LogOptions, each func(line string), do func()) (lines []string) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		o.Follow = true
 		done := make(chan error)

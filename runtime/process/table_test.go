@@ -5,16 +5,16 @@ import (
 	"errors"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/process"
 )
 
 // Each caller gets a reading of the process table that began after the call. Those who call
 // before it begins share it. A caller that gives up does not delay the others.
 func TestTableReadingsAreShared(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		readings, begun := 0, time.Now()
 		ms := func(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 		read := process.Table(func() { readings++; time.Sleep(time.Second) })

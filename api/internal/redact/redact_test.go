@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -99,7 +98,7 @@ func TestMessages(t *testing.T) {
 }
 
 func TestOutputFollowsTheJob(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		job := blog()
 		reader := redact.NewReader(t.Context(), oneJob{job: job}, owner, "key")
 		check := func(what, name string, life int64, want string) {

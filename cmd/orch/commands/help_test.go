@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/commands"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/console"
@@ -84,7 +84,7 @@ func (c slowCluster) Jobs(ctx context.Context) ([]api.Job, error) {
 func TestCompletionWaitsForAnSSHLogin(t *testing.T) {
 	for address, want := range map[string]string{"ssh://root@n1.test": "web\n:4\n", "http://n1.test:7070": ":4\n"} {
 		var out strings.Builder
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			env := clitest.NewEnv(map[string]string{"ORCH_API": address})
 			env.Stdout = &out
 			env.Connect = func([]string, string) (console.Client, error) { return slowCluster{clitest.ExampleCluster()}, nil }

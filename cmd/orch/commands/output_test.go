@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 )
@@ -148,7 +148,7 @@ func TestColour(t *testing.T) {
 // watched returns what a command with --watch prints in some seconds.
 func watched(t *testing.T, f *clitest.Fake, onTerminal bool, line string) (got clitest.Result) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3500*time.Millisecond)
 		defer cancel()
 		got = clitest.Call(f, clitest.Setup{Ctx: ctx, Terminal: onTerminal, Now: func() time.Time { return time.Now().UTC() }, Args: strings.Fields(line)})

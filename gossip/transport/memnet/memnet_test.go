@@ -9,7 +9,6 @@ import (
 	"os"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
@@ -38,7 +37,7 @@ func connect(t *testing.T, from *memnet.Node, l net.Listener) (dialled, accepted
 }
 
 func TestStreamCarriesMoreThanAWindow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		n := memnet.New(1)
 		l := listen(t, n.Node("b"), 1)
 		a, b := connect(t, n.Node("a"), l)
@@ -60,7 +59,7 @@ func TestStreamCarriesMoreThanAWindow(t *testing.T) {
 }
 
 func TestDeadlineCanBeMoved(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		n := memnet.New(1)
 		a, b := connect(t, n.Node("a"), listen(t, n.Node("b"), 1))
 		start := time.Now()
@@ -82,7 +81,7 @@ func TestDeadlineCanBeMoved(t *testing.T) {
 }
 
 func TestKillResetsAndRefuses(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		n := memnet.New(1)
 		na, nb := n.Node("a"), n.Node("b")
 		l := listen(t, nb, 1)
@@ -106,7 +105,7 @@ func TestKillResetsAndRefuses(t *testing.T) {
 }
 
 func TestPartitionHoldsWhatIsInFlight(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		n := memnet.New(1)
 		na := n.Node("a")
 		l := listen(t, n.Node("b"), 1)
@@ -144,7 +143,7 @@ func newHost(t *testing.T, nd *memnet.Node) host.Host {
 }
 
 func TestHostsTalkAndNoticeAKill(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		n := memnet.New(1)
 		a, b := newHost(t, n.Node("a")), newHost(t, n.Node("b"))
 		b.SetStreamHandler("/echo", func(s network.Stream) {
@@ -173,7 +172,7 @@ func TestHostsTalkAndNoticeAKill(t *testing.T) {
 }
 
 func TestDelayKeepsTheOrderOfAStream(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		n := memnet.New(7)
 		l := listen(t, n.Node("b"), 1)
 		n.SetDelay(100*time.Millisecond, time.Second)
@@ -203,7 +202,7 @@ func TestDelayKeepsTheOrderOfAStream(t *testing.T) {
 }
 
 func TestCutOneWay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		n := memnet.New(1)
 		l := listen(t, n.Node("b"), 1)
 		a, b := connect(t, n.Node("a"), l)

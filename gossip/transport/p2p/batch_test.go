@@ -52,7 +52,7 @@ func TestBatchesKeepTheOrder(t *testing.T) {
 }
 
 func TestFailedBatchEndsTheConnection(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		below := &recordingConn{err: io.ErrClosedPipe}
 		c := newBatchConn(below)
 		_, err := io.WriteString(c, "a")
@@ -65,7 +65,7 @@ func TestFailedBatchEndsTheConnection(t *testing.T) {
 }
 
 func TestCloseSendsTheLastBatch(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		c := pausedBatchConn(near)
 		_, err := io.WriteString(c, "goodbye")
@@ -89,7 +89,7 @@ func TestDeadPeerDoesNotBlockClose(t *testing.T) {
 		"a batch is pending": {pausedBatchConn, closeTimeout},
 		"a write is blocked": {newBatchConn, 0},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			near, _ := net.Pipe()
 			c := tt.open(near)
 			_, err := io.WriteString(c, "a")
@@ -106,7 +106,7 @@ func TestDeadPeerDoesNotBlockClose(t *testing.T) {
 }
 
 func TestWriteBehindABlockedBatchTimesOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		near, _ := net.Pipe()
 		c := newBatchConn(near)
 		testkit.Must(t, c.SetWriteDeadline(time.Now().Add(time.Second)))

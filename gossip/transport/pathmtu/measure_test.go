@@ -3,8 +3,9 @@ package pathmtu
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 func TestMeasure(t *testing.T) {
@@ -22,7 +23,7 @@ func TestMeasure(t *testing.T) {
 		"very narrow":     {fits: 900, want: leastSize},
 		"frozen node":     {},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			got, err := measure(t.Context(), func(_ context.Context, size mss, answered func()) error {
 				if size > leastSize && c.lostFirst > 0 {
 					c.lostFirst--

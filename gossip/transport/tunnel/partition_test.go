@@ -57,7 +57,7 @@ func says(c tunnel.Conn) error {
 // A connection that is proxied lives through a day without traffic and a short cut of the network.
 // After a long cut it is reset, and the next one works at once.
 func TestCut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		n := memnet.New(1)
 		a, from := openVirtual(t, n.Node("a"))
 		b, to := openVirtual(t, n.Node("b"))

@@ -12,6 +12,7 @@ import (
 	cerrdefs "github.com/containerd/errdefs"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/images/catalog"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -127,7 +128,7 @@ func TestVerdicts(t *testing.T) {
 }
 
 func TestPollingSparesNodesAndRegistries(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		latest, nodeCalls, registryCalls := "a", 0, 0
 		checker := catalog.NewChecker(t.Context(), catalog.Sources{
 			Nodes:    func(context.Context) catalog.Stock { nodeCalls++; return catalog.Stock{} },
@@ -167,7 +168,7 @@ func TestPollingSparesNodesAndRegistries(t *testing.T) {
 }
 
 func TestRegistriesThatHang(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		checker := catalog.NewChecker(t.Context(), catalog.Sources{
 			Nodes:    func(context.Context) catalog.Stock { return catalog.Stock{} },
 			Registry: func(ctx context.Context, _ string) (string, error) { <-ctx.Done(); return "", ctx.Err() },

@@ -3,14 +3,14 @@ package standby
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/rpc"
 )
 
 func TestFullDiskEndsAFetchAndPausesOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		var gate fetchGate
 		ctx, cancel := context.WithCancelCause(t.Context())
 		defer cancel(nil)

@@ -8,8 +8,9 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // A task is its own connection.
@@ -50,7 +51,7 @@ func dial(ctx context.Context, tasks ...*task) (*Link[*task, *task], []error) {
 }
 
 func TestDialThatLosesIsClosed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		first, second := &task{Backend: Backend{Local: true}, takes: 300 * time.Millisecond}, &task{takes: time.Second}
 		for range 2 { // the second time, the first task is known to take that long
 			ctx, cancel := context.WithCancel(t.Context())
@@ -66,7 +67,7 @@ func TestDialThatLosesIsClosed(t *testing.T) {
 }
 
 func TestSlowDialBeatsATaskThatHangs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		hangs, slow := &task{}, &task{takes: time.Second}
 		hangs.serve(quietAfter, false)
 		slow.serve(1, true)
@@ -80,7 +81,7 @@ func TestSlowDialBeatsATaskThatHangs(t *testing.T) {
 }
 
 func TestClientThatLeavesBlamesNoTask(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		only := &task{takes: time.Second}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
@@ -92,7 +93,7 @@ func TestClientThatLeavesBlamesNoTask(t *testing.T) {
 }
 
 func TestPausesGrow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		hangs, busy := &task{}, &task{}
 		busy.Begin()
 		var got []int
@@ -127,7 +128,7 @@ func TestEndsOfStreams(t *testing.T) {
 		"the task resets":                 {[]error{nil}, 0, reset, failed},
 		"the task closes at once":         {nil, 0, io.EOF, failed},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			var b Backend
 			for range quietAfter {
 				s := b.Begin().Stream()

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // The lines are from htpasswd -nbB, for the passwords "right" and "pä:ss".
@@ -34,7 +36,7 @@ func TestParseRefuses(t *testing.T) {
 
 // virtual runs a test in virtual time, with a file as an editor on Windows saves it.
 func virtual(t *testing.T, test func(*testing.T, *Checker, *File)) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		f, err := Parse([]byte("\ufeff" + admin + "\r\n\r\n# visitors\r\n" + guest + ":a comment"))
 		if err != nil {
 			t.Fatal(err)

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 // sendBatched writes data to a batchConn in small pieces, and closes that as TLS does. It returns the client's end, and a channel that is
@@ -30,7 +32,7 @@ func sendBatched(t *testing.T, data []byte) (net.Conn, <-chan struct{}) {
 }
 
 func TestWritesAreJoined(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		c, _ := sendBatched(t, make([]byte, batchSize))
 		buf := make([]byte, batchSize)
 		first, _ := c.Read(buf) // a pipe joins no writes
@@ -42,7 +44,7 @@ func TestWritesAreJoined(t *testing.T) {
 }
 
 func TestSlowClientGetsAllThatIsQueued(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		want := make([]byte, 5*batchSize)
 		_, _ = rand.Read(want)
 		c, _ := sendBatched(t, want)
@@ -59,7 +61,7 @@ func TestSlowClientGetsAllThatIsQueued(t *testing.T) {
 }
 
 func TestStalledClientLosesItsQueue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		for _, size := range []int{1, 5 * batchSize} {
 			began := time.Now()
 			_, ended := sendBatched(t, make([]byte, size))

@@ -190,7 +190,7 @@ func (r *rig) is(what, got, want string) {
 
 // virtual runs a test with a rig in virtual time.
 func virtual(t *testing.T, connections int, test func(*testing.T, *rig)) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))) // when the root is valid
 		t.Cleanup(func() { time.Sleep(time.Minute) })                       // for the last goroutines
 		test(t, newRig(t, connections))

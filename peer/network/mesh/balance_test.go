@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -103,7 +102,7 @@ type balanced struct {
 func balance(t *testing.T, nodes []api.NodeID, test func(*balanced)) {
 	for _, node := range nodes {
 		t.Run("from "+string(node), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.InVirtualTime(t, func(t *testing.T) {
 				t.Cleanup(func() { time.Sleep(time.Hour) }) // for the last goroutines
 				s := &balanced{t: t}
 				s.Mesh = Open(Config{

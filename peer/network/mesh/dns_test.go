@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
@@ -233,7 +232,7 @@ func TestServersThatFail(t *testing.T) {
 		"none answers":            {[]server{{time.Hour, -1}, {time.Hour, -1}, {time.Hour, -1}}, -1, 5 * time.Second},
 		"one fails, none answers": {[]server{{0, 5}, {time.Hour, -1}, {time.Hour, -1}}, 5, 5 * time.Second},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 			defer cancel()
 			began := time.Now()

@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
@@ -28,7 +27,7 @@ func TestReplicaResolvesItselfAtOnce(t *testing.T) {
 		"unknown service":           {[]Task{self}, nil},
 		"address of an exited task": {[]Task{exited}, db},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			m := Open(Config{File: filepath.Join(t.TempDir(), "addresses.json"), Log: testkit.Quiet()})
 			defer m.stop()
 			server := netip.MustParseAddr("10.7.8.1")

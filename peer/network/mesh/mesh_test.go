@@ -354,7 +354,7 @@ func TestNoNetwork(t *testing.T) {
 // engine is away.
 func TestGatewayThatCannotRun(t *testing.T) {
 	for why, want := range map[error]bool{runtime.ErrNoGateway: true, errors.New("the engine does not answer"): false} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			n := mesh.Open(mesh.Config{
 				File: filepath.Join(t.TempDir(), "addresses.json"), Log: logrus.New(),
 				OpenGateway: func(context.Context) (runtime.Gateway, error) { return nil, why },

@@ -10,10 +10,11 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 func TestPortScanIsBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		dials := 0
 		refuse := func(context.Context, Client, api.NodeID, string, uint16) (Conn, error) {
 			dials++

@@ -63,7 +63,7 @@ func wantPaths(t *testing.T, what string, lines []api.LogLine, want string) {
 }
 
 func TestQueries(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		l, began := open(t, t.TempDir()), time.Now()
 		l.files.FileBytes = 500
 		for i, attempt := range []string{"web.0@1", "api.0@1", "web.1@1", "", "web.0@2", "blog.0@1"} {
@@ -110,7 +110,7 @@ func TestModes(t *testing.T) {
 }
 
 func TestWhatClientsSendStaysText(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		l, r := open(t, t.TempDir()), httptest.NewRequest("GET", "https://shop.lan/", nil)
 		r.RequestURI = "/a b\n\x1b[2J\xff%0A"
 		r.Header.Set("User-Agent", "\u202e"+strings.Repeat("x", 1000))
@@ -161,7 +161,7 @@ func TestFail2banFilter(t *testing.T) {
 
 // A reader follows an old agent and its successor through new files and a deletion. An old agent does not bring the directory back.
 func TestFollowTwoAgents(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		dir := t.TempDir()
 		old, l := open(t, dir), open(t, dir)
 		l.files.FileBytes = 400

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -90,7 +89,7 @@ func TestResumingAtAnotherNode(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.InVirtualTime(t, func(t *testing.T) {
 				a, b := events.NewLog("a", time.Now(), nil), events.NewLog("b", time.Now(), nil)
 				observe("old", a, b)
 				tickFor(60, a, b)
@@ -127,7 +126,7 @@ func TestResumingAtAnotherNode(t *testing.T) {
 // Behind a load balancer, each page comes from another node, and is much shorter than a replay.
 func TestPagesFromAlternatingNodes(t *testing.T) {
 	const nodes, count, limit = 5, 100, 3
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		var logs []*events.Log
 		for i := range nodes {
 			logs = append(logs, events.NewLog(fmt.Sprint("n", i), time.Now(), nil))
@@ -169,7 +168,7 @@ func TestPagesFromAlternatingNodes(t *testing.T) {
 
 // A reader whose filter selects nothing has only the ID of a mark.
 func TestResumingAfterAMark(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		a, b := events.NewLog("a", time.Now(), nil), events.NewLog("b", time.Now(), nil)
 		observe("old", a, b)
 		tickFor(60, a, b)
@@ -183,7 +182,7 @@ func TestResumingAfterAMark(t *testing.T) {
 }
 
 func TestJournalAcceptsBothFormsOfIDs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		dir, timedID := t.TempDir(), ""
 		run(t, dir, "one", func(l *events.Log) {
 			tickFor(1, l)

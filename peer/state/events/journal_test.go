@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -73,7 +72,7 @@ func TestOldEventsLeaveMemory(t *testing.T) {
 		"a broken disk":    {brokenDisk: true, wantKept: count},
 		"a stalled reader": {stalledReader: true, wantKept: count},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "events")
 			if tt.brokenDisk {
 				testkit.Must(t, os.WriteFile(dir, nil, 0o600))
@@ -108,7 +107,7 @@ func TestOldEventsLeaveMemory(t *testing.T) {
 
 // Who follows since some time gets the events on disk, then those in memory, and then new ones.
 func TestFollowingFromTheDisk(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		dir := t.TempDir()
 		run(t, dir, "one", func(l *events.Log) { fill(l, 3, "web") })
 		run(t, dir, "two", func(l *events.Log) {
@@ -136,7 +135,7 @@ func TestFollowingFromTheDisk(t *testing.T) {
 
 // A reader gets events that have left the memory from the disk.
 func TestEventsThatLeftTheMemory(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		run(t, t.TempDir(), "boot", func(l *events.Log) {
 			const all = events.MaxEvents + 5000
 			for range all / 1000 {
@@ -169,7 +168,7 @@ func TestADamagedJournal(t *testing.T) {
 }
 
 func TestJournalIsBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		dir := t.TempDir()
 		run(t, dir, "boot", func(l *events.Log) {
 			for range 50 {

@@ -95,7 +95,7 @@ func TestEventLogIsBounded(t *testing.T) {
 
 // A reader that follows the log gets events as they happen, and marks while there are none.
 func TestFollowing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		l := events.NewLog("boot", time.Now(), nil)
 		fill(l, 3, "web")
 		ctx, cancel := context.WithCancel(t.Context())
@@ -145,7 +145,7 @@ func TestSlowReaderIsCut(t *testing.T) {
 // A waker wakes its waiters at most twenty times a second while there are always changes, but often at first and
 // always after the last change.
 func TestPulse(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		var p events.Pulse
 		begun, beats, last := time.Now(), 0, time.Duration(0)
 		stop := make(chan struct{})

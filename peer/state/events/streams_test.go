@@ -12,7 +12,6 @@ import (
 	goruntime "runtime"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -48,7 +47,7 @@ const (
 // stays bounded, and other requests do not wait.
 func TestAThousandStreams(t *testing.T) {
 	testkit.Long(t)
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		s := serve(t)
 		before := heap()
 		slow, readers := s.openStreams(t)

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
@@ -19,7 +20,7 @@ func TestPromotionWaitsForADuplicateUpToALimit(t *testing.T) {
 		"too large":   {takes: time.Hour, wantWait: duplicateWait, wantErr: context.Canceled},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.InVirtualTime(t, func(t *testing.T) {
 				volumes := []string{"data"}
 				begun := 0
 				rep := &Replicator{cfg: Config{KeepSnapshots: func(ctx context.Context, _ string) error {

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -145,7 +144,7 @@ func TestVerify(t *testing.T) {
 		"whose home takes hours": {volumeCopy{damaged: rows, primary: slow}, true, api.CopyRepaired, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.InVirtualTime(t, func(t *testing.T) {
 				c, last := tt.volumeCopy, time.Now()
 				c.size = 1000
 				d := &disk{copies: map[string]*volumeCopy{"db": &c}}
@@ -166,7 +165,7 @@ func TestVerify(t *testing.T) {
 }
 
 func TestVerifyNamesSomeOfManyFiles(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		d := &disk{copies: map[string]*volumeCopy{"db": {damaged: make([]string, 5000)}}}
 		if got, _ := d.scrubber().Verify(t.Context(), "db", false, ignore); got.Damaged != 5000 || len(got.Files) != 100 {
 			t.Errorf("got %d damaged files and %d names, want 5000 and 100", got.Damaged, len(got.Files))
@@ -175,7 +174,7 @@ func TestVerifyNamesSomeOfManyFiles(t *testing.T) {
 }
 
 func TestVerifyStopsIfNobodyListens(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		d := &disk{copies: map[string]*volumeCopy{"db": {}}}
 		got, _ := d.scrubber().Verify(t.Context(), "db", true, func(api.Verification) error { return errors.New("gone") })
 		if got.State != api.CopyUnverified || len(d.copies["db"].reads) > 0 {
@@ -186,7 +185,7 @@ func TestVerifyStopsIfNobodyListens(t *testing.T) {
 
 // A user does not wait for hours because the slow weekly run is in progress, and two users do not cancel each other's runs.
 func TestVerifyGoesBeforeTheBackground(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		d := &disk{copies: map[string]*volumeCopy{"db": {size: 1 << 40}}}
 		s := d.scrubber()
 		go s.Run(t.Context())
@@ -210,7 +209,7 @@ func TestVerifyGoesBeforeTheBackground(t *testing.T) {
 func TestWeekly(t *testing.T) {
 	for name, uptime := range map[string]time.Duration{"on a machine that runs": 20 * day, "on one that restarts twice a day": day / 2} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.InVirtualTime(t, func(t *testing.T) {
 				d := &disk{copies: map[string]*volumeCopy{
 					"broken": {err: errors.New("input/output error")},
 					"large":  {size: 4 << 40},

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -59,7 +58,7 @@ func TestLargeLoss(t *testing.T) {
 		for _, updates := range []int{1, photos} {
 			t.Run(fmt.Sprint(how, " in ", updates), func(t *testing.T) {
 				t.Parallel()
-				synctest.Test(t, func(t *testing.T) {
+				testkit.InVirtualTime(t, func(t *testing.T) {
 					r := memoryRig(t)
 					r.addPhotos(6 * block)
 					var before time.Time
@@ -124,7 +123,7 @@ func TestHomeClock(t *testing.T) {
 
 // TestDowntime has a month pass between two processes. No clock can vouch for that, so it does not age the snapshots.
 func TestDowntime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		r := newRig(t)
 		first := r.log()
 		r.log()
@@ -145,7 +144,7 @@ func TestDowntime(t *testing.T) {
 // TestRoomIsShort lets the disk fill up bit by bit. The snapshot before a large loss goes last.
 func TestRoomIsShort(t *testing.T) {
 	testkit.Long(t)
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		r := newRig(t)
 		r.addPhotos(6 * block)
 		logs := func() {
@@ -281,7 +280,7 @@ func TestDamagedHistory(t *testing.T) {
 		for i := range 5 {
 			t.Run(fmt.Sprint(how, i), func(t *testing.T) {
 				t.Parallel()
-				synctest.Test(t, func(t *testing.T) { damageHistory(t, i, do) })
+				testkit.InVirtualTime(t, func(t *testing.T) { damageHistory(t, i, do) })
 			})
 		}
 	}
@@ -321,7 +320,7 @@ func damageHistory(t *testing.T, file int, do func(*testing.T, string)) {
 }
 
 func TestDamagedLedger(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		r := newRig(t)
 		r.addPhotos(6 * block)
 		r.log()

@@ -4,7 +4,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api/testkit"
@@ -12,7 +11,7 @@ import (
 )
 
 func TestIdleLedgerIsWrittenHourly(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		r := newRig(t)
 		r.log()
 		r.log()
@@ -35,7 +34,7 @@ func TestIdleLedgerIsWrittenHourly(t *testing.T) {
 
 // Each restart loses the time since the ledger was written. Snapshots then expire a little later, and never early.
 func TestIdleSnapshotsAgeAcrossRestarts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		r := newRig(t)
 		first := r.log()
 		r.log()

@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api/testkit"
@@ -138,7 +137,7 @@ func TestReleasedDuplicate(t *testing.T) {
 
 // TestReleasedAges wants the snapshots of a release to stay for a week from the upgrade on.
 func TestReleasedAges(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		r, listed := releasedRig(t, filepath.Join(released(t), "copy-5-0"))
 		testkit.Must(t, r.connect())
 		r.update()
@@ -171,7 +170,7 @@ func TestReleasedIsMerged(t *testing.T) {
 
 // TestReleasedDied restores from a copy whose node crashed in the middle of a delta, and that nobody has opened since.
 func TestReleasedDied(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		committed, err := filepath.Glob(filepath.Join(released(t), "copy-5-*", "sure"))
 		if err != nil || len(committed) < 3 {
 			t.Fatalf("%d copies have a difference that is sure: %v", len(committed), err)

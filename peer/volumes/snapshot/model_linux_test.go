@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api/testkit"
@@ -142,7 +141,7 @@ func TestModel(t *testing.T) {
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) { model{memoryRig(t), rand.New(rand.NewPCG(seed, 7))}.run() })
+			testkit.InVirtualTime(t, func(t *testing.T) { model{memoryRig(t), rand.New(rand.NewPCG(seed, 7))}.run() })
 		})
 	}
 }
@@ -192,7 +191,7 @@ func (m model) run() {
 func TestKilledAtEachStep(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		base := newRig(t)
 		base.addPhotos(100)
 		base.files["db"] = noise(1, 3*block)

@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api/testkit"
@@ -231,7 +230,7 @@ func (p *pair) checkHistory(states map[int64]string) (all []time.Time) {
 func TestPast(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		p, rng := newPair(t), rand.New(rand.NewPCG(1, 2))
 		began, states := time.Now().UTC(), map[int64]string{}
 		var all []time.Time

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -58,7 +57,7 @@ type node struct {
 }
 
 func withNode(t *testing.T, test func(*node)) {
-	synctest.Test(t, func(t *testing.T) { test(&node{t: t, dir: t.TempDir(), engine: t.TempDir(), limit: 9}) })
+	testkit.InVirtualTime(t, func(t *testing.T) { test(&node{t: t, dir: t.TempDir(), engine: t.TempDir(), limit: 9}) })
 }
 
 func (n *node) onDisk() (volumes []string) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/internal/health"
 )
 
@@ -55,7 +56,7 @@ func TestChecks(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.InVirtualTime(t, func(t *testing.T) {
 				started := time.Now().Add(-tt.age)
 				checks := health.New()
 				checks.Keep([]health.Task{
@@ -83,7 +84,7 @@ func TestChecks(t *testing.T) {
 // Checks end with their task, and a check that takes too long has failed. A failure that may be that
 // of the engine does not count.
 func TestWhichChecksCount(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		checks, ended := health.New(), 0
 		var sure atomic.Bool
 		task := health.Task{
@@ -135,7 +136,7 @@ func TestCheckIsRepeatedAfterAStall(t *testing.T) {
 		"a lasting delay": {[]time.Duration{timeout + time.Second, timeout + time.Second}, []string{"healthy", "unhealthy", "healthy"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.InVirtualTime(t, func(t *testing.T) {
 				count := 0
 				probe := func(context.Context) error {
 					count++

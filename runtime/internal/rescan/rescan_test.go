@@ -4,12 +4,13 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 func TestTake(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		var set Set
 		addMany := func() {
 			for i := range mostChanged + 1 {

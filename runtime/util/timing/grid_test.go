@@ -3,8 +3,9 @@ package timing
 import (
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 func TestAlignPause(t *testing.T) {
@@ -19,7 +20,7 @@ func TestAlignPause(t *testing.T) {
 }
 
 func TestTickerKeepsItsPhase(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		began := time.Now()
 		ticker := NewTicker(time.Second)
 		defer ticker.Stop()

@@ -4,8 +4,9 @@ import (
 	"context"
 	"math"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
 func TestSleep(t *testing.T) {
@@ -18,7 +19,7 @@ func TestSleep(t *testing.T) {
 		{0, time.Minute, 0, true},
 		{0, 0, 0, false},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
 			defer cancel()
 			began := time.Now()

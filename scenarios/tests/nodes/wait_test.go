@@ -5,9 +5,9 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
@@ -35,7 +35,7 @@ func TestEventually(t *testing.T) {
 // TestEventuallyIsInTime has a check that waits long for an answer. That must not delay the next
 // check much, or the times that tests measure would be too long.
 func TestEventuallyIsInTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		const look, late = 1500 * time.Millisecond, 400 * time.Millisecond
 		began, looks := time.Now(), 0
 		must(t, lab.Eventually(t.Context(), "tea", func() error {
@@ -73,7 +73,7 @@ func TestThroughout(t *testing.T) {
 // TestThroughoutIsInTime has a slow check. That must not prolong Throughout by more than one
 // check: a node that is paused meanwhile would be found dead.
 func TestThroughoutIsInTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		const d, look = 2 * time.Second, 1500 * time.Millisecond
 		began := time.Now()
 		must(t, lab.Throughout(t.Context(), d, func() error { time.Sleep(look); return nil }))

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -84,7 +83,7 @@ func deployTo(t *testing.T, c console.Client, args ...string) clitest.Result {
 	t.Helper()
 	var out bytes.Buffer
 	var code int
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		env := clitest.NewEnv(nil)
 		env.Stderr, env.Now = &out, time.Now
 		env.Connect = func([]string, string) (console.Client, error) { return c, nil }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api/rest"
@@ -108,7 +107,7 @@ func Orch(c Cluster, args ...string) Result { return Call(c, Setup{Args: args}) 
 // InTime is like [Call], but runs the command in virtual time.
 func InTime(t *testing.T, c Cluster, s Setup) (got Result) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		start := time.Now()
 		s.Now = func() time.Time { return time.Now().UTC() }
 		if s.Interrupt > 0 {

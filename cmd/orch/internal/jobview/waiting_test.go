@@ -3,10 +3,10 @@ package jobview_test
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/jobview"
 )
@@ -23,7 +23,7 @@ func TestExplainWait(t *testing.T) {
 		{api.Status{State: api.JobPending}, true, ""},
 		{api.Status{State: api.JobFailed, Reason: "no image"}, false, ""},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			var got strings.Builder
 			env := clitest.NewEnv(nil)
 			env.Stderr = &got

@@ -13,7 +13,6 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 	"unicode/utf8"
 
@@ -221,7 +220,7 @@ func TestErrorsHaveNoURL(t *testing.T) {
 }
 
 func TestSilentAndUnknownHosts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		for want, fail := range map[string]func(context.Context) error{
 			"no response within 25s":       func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
 			"cannot resolve the host name": func(context.Context) error { return &net.DNSError{Name: "hunter2.example"} },

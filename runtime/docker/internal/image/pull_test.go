@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/exitae337/orchestergo/api/testkit"
@@ -23,7 +22,7 @@ func TestStalledPullReportsNoProgress(t *testing.T) {
 		{"a countdown", `{"id":"a","status":"Retrying in 5 seconds"}`, 1},
 		{"unpacking", `{"id":"a","status":"Extracting"}`, 2},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InVirtualTime(t, func(t *testing.T) {
 			body, engine := io.Pipe()
 			go func() {
 				defer engine.Close()

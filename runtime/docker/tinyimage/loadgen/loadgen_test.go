@@ -5,15 +5,15 @@ import (
 	"io"
 	"reflect"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/runtime/docker/tinyimage/loadgen"
 )
 
 // A request that hangs holds up no other, and is counted though it ends after the load.
 func TestRun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InVirtualTime(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 990*time.Millisecond)
 		defer cancel()
 		began := time.Now().Format(time.TimeOnly)
