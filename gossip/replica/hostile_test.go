@@ -197,6 +197,7 @@ func TestEndlessStreams(t *testing.T) {
 
 // Nonsense in a sync ends that sync, and does not affect others.
 func TestNonsenseInASync(t *testing.T) {
+	testkit.Long(t)
 	a := newAttack(t, nil)
 	base := used()
 	hello := gossip.SyncMessage{Hello: &gossip.Hello{Min: 1, Max: 9, Boot: "evil", Digest: "?", Heard: map[string]int64{}}, Last: true}
