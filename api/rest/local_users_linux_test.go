@@ -15,9 +15,13 @@ import (
 // connectAs returns both ends of a connection whose client belongs to uid.
 func connectAs(t *testing.T, l net.Listener, uid int) (client *net.TCPConn, server net.Conn) {
 	t.Helper()
+
+	// Without a bind, the kernel may choose a port that other connections use too, and no later socket could bind to it.
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: l.Addr().(*net.TCPAddr).IP}}
+
 	var conn net.Conn
 	var err error
-	openAs(t, uid, func() { conn, err = net.Dial("tcp", l.Addr().String()) })
+	openAs(t, uid, func() { conn, err = dialer.Dial("tcp", l.Addr().String()) })
 	testkit.Must(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 
