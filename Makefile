@@ -139,7 +139,7 @@ check: build lint ## check formatting, vet, lint, imports and modules, and build
 
 lint:
 	@out=$$(gofmt -l api bidding cmd gossip peer runtime scenarios .ci) && if [ -n "$$out" ]; then echo "not formatted (gofmt -w):"; echo "$$out"; exit 1; fi
-	@for f in $$(grep -rl --include='*_test.go' 'time\.Sleep' .); do grep -qs -e InVirtualTime -e peer/peertest -e testing/synctest $${f%/*}/*_test.go || { echo "$$f sleeps outside virtual time: wait for what it waits for"; exit 1; }; done
+	@for f in $$(grep -rl --include='*_test.go' 'time\.Sleep' .); do grep -qs -e InVirtualTime -e peer/peertest $${f%/*}/*_test.go || { echo "$$f sleeps outside virtual time: wait for what it waits for"; exit 1; }; done
 	go run ./.ci/headers api bidding cmd gossip peer runtime scenarios .ci
 	go vet ./... $(CHECKERS)
 	$(LINT) run ./... $(CHECKERS)

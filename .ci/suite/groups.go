@@ -107,7 +107,8 @@ var groups = []group{
 // shortSkips are the skips of a short run. The group that owns the package runs these tests.
 var shortSkips = []string{`: ` + testkit.ShortSkip + `$`, `: integration test; `}
 
-// raceSkip is the skip of a test in virtual time under the race detector. The group short runs those of the group drivers.
+// raceSkip matches the tests in virtual time that skip themselves under the race detector. In the packages of the group drivers, only
+// the group short runs such tests, so they must not call testkit.Long.
 const raceSkip = `: ` + testkit.RaceSkip + `$`
 
 // concurrent are the directories whose packages share the most between goroutines. TestNoDataRaces covers whole nodes.

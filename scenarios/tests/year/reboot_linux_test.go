@@ -16,9 +16,6 @@ import (
 // systemdLimit is what the unit's TimeoutStopSec leaves, after the agent has asked whether the host stops.
 const systemdLimit = 27 * time.Second
 
-// promptLimit bounds a shutdown that waits for no task and no copy. It allows for the 3 s in which a gossip broadcast may time out.
-const promptLimit = 5 * time.Second
-
 // wantShutdownWithin shuts a machine down, and fails the test if its agent needs longer than limit.
 func (c *cluster) wantShutdownWithin(m *machine, limit time.Duration) {
 	c.t.Helper()
@@ -54,9 +51,9 @@ func TestShutdownSendsTheLastWrites(t *testing.T) {
 		prepare func(*cluster)
 		limit   time.Duration
 	}{
-		"one copy":    {setup{machines: 3, copies: 1}, func(*cluster) {}, promptLimit},
-		"two copies":  {setup{machines: 3, copies: 2}, func(*cluster) {}, promptLimit},
-		"a directory": {setup{machines: 3, copies: 1, onDisk: true}, func(*cluster) {}, promptLimit},
+		"one copy":    {setup{machines: 3, copies: 1}, func(*cluster) {}, 3 * time.Second},
+		"two copies":  {setup{machines: 3, copies: 2}, func(*cluster) {}, 3 * time.Second},
+		"a directory": {setup{machines: 3, copies: 1, onDisk: true}, func(*cluster) {}, 3 * time.Second},
 		"the task does not stop": {
 			setup{machines: 3, copies: 1}, func(c *cluster) { c.restartWith(fake.Behaviour{HangStop: true}) }, systemdLimit,
 		},
@@ -130,11 +127,14 @@ func TestOnlyAUsefulShutdownStopsTasks(t *testing.T) {
 		end    func(*cluster, *machine)
 	}{
 		"the agent restarts": {1, func(_ *cluster, m *machine) { m.Stop() }},
-		"no copies":          {0, func(c *cluster, m *machine) { c.wantShutdownWithin(m, promptLimit) }},
+		"no copies": {0, func(c *cluster, m *machine) {
+			c.pass(time.Minute) // a new node still broadcasts its tags, which can delay its exit
+			c.wantShutdownWithin(m, 3*time.Second)
+		}},
 		"the copy is down": {1, func(c *cluster, m *machine) {
 			c.holders()[0].crash()
 			c.pass(time.Minute)
-			c.wantShutdownWithin(m, promptLimit)
+			c.wantShutdownWithin(m, 3*time.Second)
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
