@@ -166,8 +166,8 @@ bench: build ## run the benchmarks: recovery, up to 300 nodes, comparisons with 
 	go test ./peer -v -run '^TestHeapOfRemovedJobs$$' -removed.jobs 900
 	ORCH_BIN='$(CURDIR)/bin/orch' go test -run '^$$' -bench . -timeout 3h ./...
 
-docs: ## regenerate the OpenAPI document and the references for commands, job fields, Compose keys and metrics
-	UPDATE_GOLDEN=1 go test -count=1 -run '^(TestOpenAPI|TestJobFieldsPage)$$' ./api/rest
+docs: ## regenerate the OpenAPI document and the references for commands, job fields, alerts, warnings, Compose keys and metrics
+	UPDATE_GOLDEN=1 go test -count=1 -run '^(TestOpenAPI|TestJobFieldsPage|TestCodePages)$$' ./api/rest
 	UPDATE_GOLDEN=1 go test -count=1 -run '^TestTable$$' ./cmd/orch/compose
 	UPDATE_GOLDEN=1 go test -count=1 -run '^(TestDocs|TestMetricsAreDocumented)$$' ./cmd/orch/commands ./cmd/orch/commands/agent
 	UPDATE_GOLDEN=1 go test -count=1 -run '^TestFamiliesAreDocumented$$' ./peer/monitor/metrics

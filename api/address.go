@@ -11,7 +11,7 @@ const MaxAddresses = 32
 
 // Kinds of alerts about floating addresses.
 const (
-	AlertAddressUnheld   AlertKind = "address_unheld"   // no node holds a floating address
+	AlertAddressUnheld   AlertKind = "address_unheld"   // no node has held a floating address for 20 seconds, or it is disabled
 	AlertAddressConflict AlertKind = "address_conflict" // another device uses a floating address, or two nodes hold it
 )
 

@@ -15,9 +15,6 @@ const ProjectReleasesKept = 10
 // ProjectLockTime is how long a project lock lasts unless it is renewed.
 const ProjectLockTime = 25 * time.Second
 
-// AlertBetweenReleases is raised when a deploy leaves the services of a project on different releases.
-const AlertBetweenReleases AlertKind = "between_releases"
-
 // A Deployer records project releases and allows one deploy per project at a time. Both a node's [Service] and the client in package rest
 // implement it.
 //

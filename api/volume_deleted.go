@@ -44,7 +44,7 @@ type DeletedVolume struct {
 	Size      Bytes       `json:"size,omitempty"`      // the disk space in use; omitted until it has been measured
 	Snapshots []time.Time `json:"snapshots,omitempty"` // the snapshots that VolumeCreation.At can select, oldest first
 
-	// The next fields are omitted for data that version 0.8.0 has deleted.
+	// The next fields are omitted if they were not recorded with the deletion.
 	CreatedAt time.Time `json:"created_at,omitzero"` // when the volume was created on this node
 	Copies    int       `json:"copies,omitempty"`    // how many copies the volume had; a restore does not bring them back
 	Job       string    `json:"job,omitempty"`       // the job that asked for those copies, or whose anonymous volume this was

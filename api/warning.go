@@ -34,7 +34,7 @@ const (
 
 // Warnings about access, and about what a write replaces.
 const (
-	WarnGuardLost      WarningCode = "guard_lost"      // only from a node of 0.9.0; newer nodes refuse with [GuardLost]
+	WarnGuardLost      WarningCode = "guard_lost"      // a path loses its last access rule; only from a node of 0.9.0
 	WarnDomainAccess   WarningCode = "domain_access"   // a domain's access rules can be bypassed
 	WarnLoginMissing   WarningCode = "login_missing"   // a domain rejects all requests, because it has no login service
 	WarnNameTaken      WarningCode = "name_taken"      // the job takes a DNS name from a job of another project
@@ -53,5 +53,5 @@ const (
 // Warnings about values that are stored as they are written.
 const (
 	WarnLiteralVariable WarningCode = "literal_variable" // a job in YAML has a value with ${NAME}, which is not expanded
-	WarnHiddenValue     WarningCode = "hidden_value"     // a variable or volume option gets the placeholder [Hidden] as its value
+	WarnHiddenValue     WarningCode = "hidden_value"     // a variable or volume option gets the placeholder "(hidden)" as its value
 )

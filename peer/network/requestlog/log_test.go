@@ -131,8 +131,8 @@ func TestWhatClientsSendStaysText(t *testing.T) {
 
 // The filter of the manual finds the client of a wrong password, and nobody else. fail2ban cuts the time off before it applies it.
 func TestFail2banFilter(t *testing.T) {
-	manual := testkit.Read(t, "../../../.github/docs/requests.md")
-	expression := regexp.MustCompile(`failregex = (.*)`).FindStringSubmatch(manual)[1]
+	manual := testkit.Read(t, "../../../.github/docs/domains.md")
+	expression := regexp.MustCompile("failregex = ([^`]*)").FindStringSubmatch(manual)[1]
 	filter := regexp.MustCompile(strings.Replace(expression, "<ADDR>", `([0-9a-f.:]+)`, 1))
 	const forged = "/ 0s 0B n1 - wrong password\n 192.0.2.1 401 GET / 0s 0B n1 - wrong password"
 	for _, c := range []struct {

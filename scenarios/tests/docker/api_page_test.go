@@ -20,7 +20,8 @@ func TestAPIPage(t *testing.T) {
 		docker commit -c 'CMD ["out", "listening", "sleep"]' base nginx:1.27
 		docker tag nginx:1.27 nginx:1.28
 		docker commit -c 'CMD ["out", "Hello from Docker"]' base hello-world
-		docker rm base`)
+		docker rm base
+		cd && mkdir bin && cp /bin/busybox bin/sh && tar c bin | docker import - busybox:1.37`)
 
 	// Each example runs in a new shell, which has the page's function and its earlier files.
 	prelude := "set -e; cd /var/lib\n" + rig.Recipe(t, "api.md", "Connect", 1)
@@ -56,4 +57,12 @@ func TestAPIPage(t *testing.T) {
 	run(rig.Recipe(t, "api.md", "Remove", 1), reached)
 	run(rig.Recipe(t, "api.md", "Store a secret", 1), `"name":"demo_password"`)
 	run(rig.Recipe(t, "api.md", "Run a batch job", 1), reached, `"exit_code":0`, "Hello from Docker")
+
+	prelude += rig.Recipe(t, "api.md", "Run a pipeline", 1)
+	run(rig.Recipe(t, "api.md", "Run a pipeline", 2), "sum: 14\n")
+	run("step failing 2 '' 'exit $ORCH_INDEX' || echo stopped", "stopped\n")
+
+	// A second call must return the result of the first, as after an interruption.
+	const random = "$(step random 1 '' 'read id </proc/sys/kernel/random/uuid; echo $id')"
+	run("first="+random+" && [ $first = "+random+" ] && echo same", "same\n")
 }

@@ -18,15 +18,15 @@ func TestReadme(t *testing.T) {
 
 	blocks := readmeBlocks(t, "Quick start", 11)
 	build, agents, listNodes, submit := blocks[0], rig.CommandsIn(t, blocks[1], 2), blocks[2], blocks[3]
-	jobFile, apply := blocks[4], blocks[5]
-	kill, showRepair, cleanUp, submitProcess, experiment := blocks[6], blocks[7], blocks[8], blocks[9], blocks[10]
+	composeFile, deploy := blocks[4], blocks[5]
+	kill, showRepair, cleanUp, withoutDocker, experiment := blocks[6], blocks[7], blocks[8], blocks[9], blocks[10]
 	start, join := strings.TrimSpace(agents[0]), strings.TrimSpace(agents[1])
 	rig.Says(t, "the first command", build, "make build") // the Makefile has run it for this test
 
 	host := rig.NewNetwork(t).Machine("laptop", "192.168.1.9/24")
 	rig.HaveImage(t, host.Host(), "tiny:1")
 	haveStandIn(host, "nginx:1.27", "site 80")
-	for _, name := range []string{"site.yaml", "nightly.yaml", "power-cut.yaml", "web.yaml"} {
+	for _, name := range []string{"site.yaml", "nightly.yaml", "power-cut.yaml"} {
 		host.Must("mkdir -p ~/scenarios/examples && cat >~/scenarios/examples/"+name, testkit.Read(t, "../../examples/"+name))
 	}
 
@@ -39,19 +39,10 @@ func TestReadme(t *testing.T) {
 	replay(host, ctx, listNodes)
 	replay(host, ctx, submit)
 	rig.Says(t, "orch ps", host.Types(ctx, "orch ps").Stdout, " n1    running ", " n2    running ")
+
+	host.Must("mkdir ~/shop && cat >~/shop/compose.yaml", composeFile)
+	replay(host, ctx, strings.ReplaceAll(deploy, "$ ", "$ cd ~/shop && "))
 	host.Must("orch status")
-
-	// The README's bids are from another cluster, so only their columns can be compared.
-	explain := rig.ExchangesOf(readmeBlocks(t, "How it works", 2)[1])[0]
-	if got := host.Types(ctx, explain.Command).Stdout; rig.FirstMissing(explain.Shown[:1], got) != "" {
-		t.Errorf("%s: got\n%swant the columns %q", explain.Command, got, explain.Shown[0])
-	}
-
-	if example := testkit.Read(t, "../../examples/web.yaml"); jobFile != example {
-		t.Errorf("got the job file\n%swant that of the example:\n%s", jobFile, example)
-	}
-	host.Must("cd && " + apply)
-	host.Shows(ctx, "orch inspect web", `"LOG_LEVEL": ?"info"`)
 
 	// A process with the command line of another cluster's agent has to survive the kill.
 	const bystander = "orch join 127.0.0.1 --name n2 --data-dir /srv/orch-n2 --ports 7090"
@@ -60,16 +51,17 @@ func TestReadme(t *testing.T) {
 	prints(host, ctx, listAgents, 1, bystander)
 
 	host.Must(kill)
-	prints(host, ctx, "orch ps", 2, " n1    running ")
+	prints(host, ctx, "orch ps", 4, " n1    running ")
 	replay(host, ctx, showRepair)
+	host.Shows(ctx, "curl -s 127.0.0.1:8080", "shop-web")
 	rig.Says(t, "the surviving agents", host.Types(ctx, listAgents).Stdout, bystander)
 
 	must(t, host.Shell(ctx, join).Start())
 	prints(host, ctx, "orch nodes", 2, " ready ")
-	prints(host, ctx, "docker ps --filter label=orch.job=web", 2, "nginx:1.27")
+	prints(host, ctx, "docker ps --filter label=orch.job=hello", 2, "nginx:1.27")
 
-	// The killed node's container has exited. It is a second attempt, because the job file has replaced the first ones.
-	prints(host, ctx, "docker ps --all --filter 'name=orch-web-[01]-2-' --filter status=exited", 1, "nginx:1.27")
+	// The killed node's container has exited.
+	prints(host, ctx, "docker ps --all --filter 'name=orch-hello-[01]-1-' --filter status=exited", 1, "nginx:1.27")
 
 	deployExamples(ctx, host)
 
@@ -83,28 +75,29 @@ func TestReadme(t *testing.T) {
 	}
 
 	// The variant without Docker begins with new data directories.
-	const drivers = " --drivers process"
+	commands := rig.CommandsIn(t, withoutDocker, 4)
+	start, join = strings.TrimSpace(commands[0]), strings.TrimSpace(commands[1])
+	submitProcess := commands[2] + commands[3]
 	host.Must("rm -r ~/orch-n1 ~/orch-n2")
-	host.Begin(ctx, start+drivers)
+	host.Begin(ctx, start)
 	prints(host, ctx, "orch nodes", 1, " ready ")
-	must(t, host.Shell(ctx, join+drivers).Start())
+	must(t, host.Shell(ctx, join).Start())
 	prints(host, ctx, "orch nodes", 2, " ready ")
 	host.Must(submitProcess)
 	prints(host, ctx, "orch ps", 2, " running ")
-	host.Must("orch wait web && orch status")
+	host.Must("orch wait hello && orch status")
 	host.Must(kill)
 	prints(host, ctx, "orch ps", 2, " n1    running ")
-	must(t, host.Shell(ctx, join+drivers).Start())
+	must(t, host.Shell(ctx, join).Start())
 	prints(host, ctx, "orch nodes", 2, " ready ")
 	host.Must(cleanUp)
 	ends(host, rig.EngineTime)
 
-	// The test is root already. It runs the experiment only once, which is too few runs for the README's confidence interval.
-	run := rig.ExchangesOf(experiment)[0]
-	result := host.Types(ctx, "cd && "+strings.TrimPrefix(run.Command, "sudo ")+" --repeat 1")
+	// The test is root already, and runs the experiment only once.
+	result := host.Types(ctx, "cd && "+strings.TrimSpace(strings.TrimPrefix(experiment, "sudo "))+" --repeat 1")
 	repaired := regexp.MustCompile(`repaired +1 +[\d.]+ m?s`).MatchString(result.Stdout)
-	if result.Code != 0 || !repaired || rig.FirstMissing(run.Shown[:1], result.Stdout) != "" {
-		t.Errorf("the experiment: got exit code %d and\n%swant 0, the README's columns and a repair time", result.Code, result.Stdout)
+	if result.Code != 0 || !repaired {
+		t.Errorf("the experiment: got exit code %d and\n%swant 0 and a repair time", result.Code, result.Stdout)
 	}
 }
 
@@ -173,11 +166,6 @@ func replay(m *rig.Machine, ctx context.Context, console string) {
 		return strings.ReplaceAll(signInCode.ReplaceAllString(text, "#CODE"), "n2", "n1")
 	}
 	for _, e := range rig.ExchangesOf(console) {
-		if command, inBackground := strings.CutSuffix(e.Command, " &"); inBackground {
-			must(m.T, m.Shell(ctx, command).Start())
-			continue
-		}
-
 		for i, line := range e.Shown {
 			e.Shown[i] = normalize(line)
 		}

@@ -12,9 +12,7 @@ import (
 )
 
 // recipePages are the pages of the manual that people follow when machines or data are at stake.
-var recipePages = []string{
-	"api.md", "install.md", "backup.md", "recovery.md", "volumes.md", "moving-data.md", "replication.md", "restore.md",
-}
+var recipePages = []string{"api.md", "install.md", "backup.md", "recovery.md", "volumes.md", "nodes.md"}
 
 // TestNoRecipePrunes fails for an example that prunes with Docker. No filter spares all of orch's
 // data, because adopted volumes lack its labels.

@@ -44,8 +44,8 @@ func TestDockerExportAndTakeBack(t *testing.T) {
 		b.Shows(ctx, psql+"'select count(*) = max(n) from rows'", `^t\n$`)
 	}
 
-	b.Must("cd /var/lib && " + rig.Recipe(t, "backup.md", "Export and import a volume", 1))
-	takeBack("cd /var/lib && " + rig.Recipe(t, "backup.md", "Export and import a volume", 2))
+	b.Must("cd /var/lib && " + rig.Recipe(t, "backup.md", "Export a volume", 1))
+	takeBack("cd /var/lib && " + rig.Recipe(t, "recovery.md", "Import an archive", 1))
 
 	b.Must("orch update pg --copies 1 --copy-every 10s")
 	b.Shows(ctx, "orch volume history pgdata -q", `Z`)

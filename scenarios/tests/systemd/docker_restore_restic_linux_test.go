@@ -56,7 +56,7 @@ func TestDockerRestoreFromRestic(t *testing.T) {
 	a.Shows(ctx, "orch volume ls", `copy, \d+s old`)
 
 	a.Must(`cd /var/lib && echo swordfish >restic.password && env $(cat restic.env) restic init --no-cache --password-file restic.password`)
-	a.Must("set -e; cd /var/lib\n" + rig.Recipe(t, "backup.md", "Back up a volume", 1))
+	a.Must("set -e; cd /var/lib\n" + rig.Recipe(t, "backup.md", "Back up every night", 1))
 	a.Shows(ctx, "orch logs backup", `snapshot \w+ saved`)
 	a.Must("cd /var/lib && " + rig.Recipe(t, "backup.md", "Back up the cluster", 1))
 	file := a.Types(ctx, "base64 /var/lib/cluster.orch").Stdout
@@ -65,7 +65,7 @@ func TestDockerRestoreFromRestic(t *testing.T) {
 		m.Kill()
 	}
 
-	restore, _, _ := strings.Cut(rig.Recipe(t, "backup.md", "Restore the cluster", 1), "&&") // this machine has no systemd
+	restore, _, _ := strings.Cut(rig.Recipe(t, "recovery.md", "Restore the cluster", 1), "&&") // this machine has no systemd
 	fresh.Must("cd /var/lib && base64 -d >cluster.orch && "+restore, file)
 	fresh.Agent(ctx, "orch start") // as its unit does
 	restoreSlowly(ctx, t, fresh, repo)
@@ -82,7 +82,7 @@ func restoreSlowly(ctx context.Context, t *testing.T, m *rig.Machine, repo *repo
 	repo.gate.Lock()
 	open := sync.OnceFunc(repo.gate.Unlock)
 	defer open()
-	first := m.Shell(ctx, "echo $$ >/run/recipe; cd /var/lib\n"+rig.Recipe(t, "backup.md", "From restic", 1))
+	first := m.Shell(ctx, "echo $$ >/run/recipe; cd /var/lib\n"+rig.Recipe(t, "recovery.md", "From restic", 1))
 	must(t, first.Start())
 	m.Shows(ctx, "orch ps", `fetch.0 +first +running`)
 	m.Must("kill -INT $(pgrep -P $(cat /run/recipe))")
@@ -91,7 +91,7 @@ func restoreSlowly(ctx context.Context, t *testing.T, m *rig.Machine, repo *repo
 	}
 
 	hint := rig.AdviceIn(t, m.Types(ctx, "orch wait fetch").Stderr, `orch wait --for .*`)
-	rest := rig.Recipe(t, "backup.md", "From restic", 2)
+	rest := rig.Recipe(t, "recovery.md", "From restic", 2)
 	if !strings.HasPrefix(rest, hint+" &&") {
 		t.Errorf("the manual goes on with %q, want the hint %q", rest, hint)
 	}

@@ -55,9 +55,26 @@ exec psql -h $DB_HOST -U postgres -c 'create table if not exists runs (n int); i
 	if got := f.laptop.Must(t, images); got != firstImages {
 		t.Errorf("after the rollback: got the images %q, want %q", got, firstImages)
 	}
-	if got := f.laptop.Must(t, "orch exec shop-db psql -U postgres -Atc 'select count(*) from runs'"); got != "3" {
-		t.Errorf("got %s runs of the migration, want 3: one for each deploy", got)
+	const psql = "orch exec shop-db psql -U postgres -Atc "
+	wantRuns := func(when, want string) {
+		t.Helper()
+		if got := f.laptop.Must(t, psql+"'select count(*) from runs'"); got != want {
+			t.Errorf("%s: got %s runs of the migration, want %s", when, got, want)
+		}
 	}
+	wantRuns("after three deploys", "3")
+
+	g.follow("Back up the database")
+	f.laptop.Must(t, psql+"'insert into runs values (2)'")
+	g.follow("Restore the database")
+	wantRuns("after the restore", "3")
+
+	const readPassword = "orch exec shop-web /busybox cat /run/secrets/password"
+	oldPassword := f.laptop.Must(t, readPassword)
+	g.follow("Rotate the password")
+	f.laptop.Must(t, "orch exec shop-web.0 /migrate && orch exec shop-web.1 /migrate")
+	wantRuns("with the new password", "5")
+	exitsWith(t, f.laptop, "orch exec -e PGPASSWORD="+oldPassword+" shop-web psql -h db -U postgres -l", 2, "authentication failed")
 
 	g.follow("Uploads")
 	plan := f.laptop.Must(t, "cd shop && orch deploy --dry-run -f uploads.yaml -p uploads 2>&1")
@@ -90,41 +107,53 @@ func runWorkflow(t *testing.T, m *systemdtest.Machine, repository string) {
 	m.Must(t, "sudo -iu guest env -u SUDO_USER USER=ci bash /tmp/workflow")
 }
 
-// TestGuideToAClusterAtHome follows home.md. The laptop stands in for ntfy.
-func TestGuideToAClusterAtHome(t *testing.T) {
+// TestGettingStarted follows getting-started.md. The laptop stands in for ntfy.
+func TestGettingStarted(t *testing.T) {
 	idle := rig.ParallelLong(t)
+	volumetest.Postgres.Need(t)
 	f := bootFleet(t, systemdtest.New(t))
-	const address = "10.77.0.50"
-	f.onAll(t, imageOfTiny("wiki:1", "count /data/starts site 3000"))
+	havePostgres(t, f.servers...)
+	f.onAll(t, imageOfTiny("nginx:1.27", "site 80"))
 	f.onAll(t, "echo "+f.laptop.Addr+" ntfy.test >>/etc/hosts")
-	f.laptop.Must(t, "echo "+address+" wiki.lan >>/etc/hosts")
 	messages := make(chan string, 100)
 	serveIn(t, f.laptop.NetworkNamespace(), ":80", http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // a part would lack what the test awaits
 		messages <- r.Header.Get("Title") + " " + string(body)
 	}))
 
-	g := openGuide(t, "home.md", f.laptop, "/root/home",
-		"192.168.1.50", address, "192.168.1.20", f.laptop.Addr, "https://ntfy.sh", "http://ntfy.test", "ntfy.sh", "ntfy.test")
-	g.follow("Create the cluster", "Add a floating address", "Run a service behind a login")
-	f.laptop.Await(t, "orch volume ls", `copy, \w+ old`)
-	g.follow("Check the copy", "Back up", "Get notifications")
+	g := openGuide(t, "getting-started.md", f.laptop, "/root/tutorial", "192.168.1.50", "10.77.0.50", "https://ntfy.sh", "http://ntfy.test")
+	g.follow("Create the cluster", "Deploy a Compose file")
+	written := f.laptop.Must(t, "date -u +%FT%T")
+	g.follow("Give the cluster one address", "Get notifications")
 
-	name := f.laptop.Must(t, "orch ps home-wiki --format '{{.NodeName}}'")
+	idle()
+	countNewCopies := `orch volume inspect shop_data | jq 'map(select(.copy and .shows[:19] > "` + written + `")) | length'`
+	f.laptop.Await(t, countNewCopies, `^2\n$`)
+	g.follow("Check the copies")
+
+	name := f.laptop.Must(t, "orch ps shop-db --format '{{.NodeName}}'")
 	lost := f.servers[slices.IndexFunc(f.servers, func(m *systemdtest.Machine) bool { return m.Name == name })]
 	lost.Must(t, "ip link set eth0 down")
-	idle()
-	f.laptop.Await(t, "orch logs home-wiki", "run 2") // the second start on these data
-	f.laptop.Await(t, "curl -sm 5 --cacert home/root.pem -u 'ann:correct horse' https://wiki.lan/", "home-wiki")
+	awaitAlert(t, messages, name)
+	f.laptop.Await(t, "orch exec shop-db sh -c ': >/tmp/recovered && pg_isready'", "accepting connections")
 	g.follow("Pull the plug")
-	for ctx := rig.Deadline(t, 2*rig.Patience); ; {
+
+	lost.Must(t, "ip link set eth0 up && ip route replace default dev eth0")
+	f.laptop.Await(t, "orch nodes --format '{{.Status}}'", `^ready\nready\nready\n$`)
+	g.follow("Clean up")
+}
+
+// awaitAlert waits for a notification that raises an alert about the node.
+func awaitAlert(t *testing.T, messages <-chan string, node string) {
+	t.Helper()
+	for ctx := rig.Deadline(t, 3*rig.Patience); ; {
 		select {
 		case message := <-messages:
-			if strings.Contains(message, "ALERT") && strings.Contains(message, name) {
+			if strings.Contains(message, "ALERT") && strings.Contains(message, node) {
 				return
 			}
 		case <-ctx.Done():
-			t.Fatalf("got no message about %s, want an alert", name)
+			t.Fatalf("got no message about %s, want an alert", node)
 		}
 	}
 }

@@ -317,7 +317,7 @@ func TestUpgradeOverSSH(t *testing.T) {
 			exitsWith(t, f.laptop, "orch upgrade --from old admin@second", 4, "which is newer than "+releasetest.Latest.Version)
 			exitsWith(t, f.laptop, "orch upgrade --from old --downgrade admin@second", 0,
 				"second now runs orch "+releasetest.Latest.Version, "these nodes were not listed and will not be upgraded: first, third")
-			f.first.Must(t, rig.Recipe(t, "install.md", "Downgrade", 1))
+			f.first.Must(t, "mv /usr/local/bin/orch.old /usr/local/bin/orch && systemctl restart orch")
 			exitsWith(t, f.first, "orch version --format '{{.Server.Version}}'", 0, releasetest.Latest.Version)
 			f.third.Must(t, "systemctl reload orch")
 			f.awaitCopies(t)

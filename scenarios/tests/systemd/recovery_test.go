@@ -29,7 +29,7 @@ func awaitRuns(t *testing.T, m *systemdtest.Machine, lines int) {
 	m.Await(t, "docker ps -q -f volume=pgdata | wc -l; wc -l <"+filesOfPG+"/runs", fmt.Sprintf(`^1\n%d\n$`, lines))
 }
 
-// TestRecoveryByTheManual takes one database through the recipes of recovery.md and backup.md, in a shell that goes on after errors.
+// TestRecoveryByTheManual takes one database through the manual's recipes for recovery, in a shell that goes on after errors.
 func TestRecoveryByTheManual(t *testing.T) {
 	rig.ParallelLong(t)
 	f := bootFleet(t, systemdtest.New(t))
@@ -52,7 +52,7 @@ func (f *fleet) separateClone(t *testing.T) {
 	f.third.Must(t, `ssh root@first 'systemctl stop orch && tar -cC / usr/local/bin/orch etc/systemd/system/orch.service var/lib/orch &&
 		systemctl start orch' | tar -xC / && systemctl daemon-reload && systemctl enable --now orch`)
 	f.third.Await(t, "ls /var/lib/orch", `(?m)^clone$`)
-	f.third.Must(t, rig.Recipe(t, "recovery.md", "A cloned node", 1))
+	f.third.Must(t, rig.Recipe(t, "nodes.md", "A cloned node", 1))
 	f.first.Await(t, "orch nodes --format '{{.Name}} {{.Status}}'", `^first ready\nsecond ready\nthird ready\n$`)
 }
 
@@ -81,9 +81,9 @@ func (f *fleet) replaceLostVolume(t *testing.T) {
 	m.Await(t, "! "+create+" 2>&1", "pg would start empty") // once the old data are deleted
 	exitsWith(t, m, awaitHint(t, m, tasksOfPG, beginRestore), 0, "created empty")
 
-	exitsWith(t, m, rig.Recipe(t, "backup.md", "From restic", 1), 6)
-	exitsWith(t, m, rig.Recipe(t, "backup.md", "From restic", 2), 6)
-	exitsWith(t, m, rig.Recipe(t, "backup.md", "From restic", 3), 6)
+	exitsWith(t, m, rig.Recipe(t, "recovery.md", "From restic", 1), 6)
+	exitsWith(t, m, rig.Recipe(t, "recovery.md", "From restic", 2), 6)
+	exitsWith(t, m, rig.Recipe(t, "recovery.md", "From restic", 3), 6)
 	m.Await(t, "orch jobs", `(?m)^pg .* stopped`)
 
 	m.Must(t, "orch restart -d pg") // too early: the volume has files, but not all
@@ -91,7 +91,7 @@ func (f *fleet) replaceLostVolume(t *testing.T) {
 	exitsWith(t, m, "orch move pg.0 first", 4, "waiting for job fetch to fill")
 	m.Must(t, "orch rm fetch")
 	m.Await(t, tasksOfPG, "job fetch was removed before it finished filling")
-	exitsWith(t, m, rig.Recipe(t, "backup.md", "From restic", 1), 6)
+	exitsWith(t, m, rig.Recipe(t, "recovery.md", "From restic", 1), 6)
 	m.Must(t, "orch restart -d pg && touch "+filesOfPG+"/mended && "+again)
 	awaitRuns(t, m, 5)
 }
@@ -103,7 +103,7 @@ func (f *fleet) replacePrunedVolume(t *testing.T) {
 	m.Must(t, "orch restart -d pg")
 	exitsWith(t, m, awaitHint(t, m, tasksOfPG, beginRestore), 0, "created empty")
 	m.Must(t, "touch "+filesOfPG+"/mended")
-	m.Must(t, rig.Recipe(t, "backup.md", "From restic", 1))
+	m.Must(t, rig.Recipe(t, "recovery.md", "From restic", 1))
 	awaitRuns(t, m, 2)
 }
 
@@ -123,11 +123,11 @@ func (f *fleet) restoreOnOldDisks(t *testing.T) {
 	f.first.Must(t, "scp cluster.orch passphrase third: && orch move pg.0 third")
 	awaitRuns(t, f.third, 3)
 	for _, m := range []*systemdtest.Machine{f.first, f.third} {
-		m.Must(t, rig.Recipe(t, "backup.md", "Surviving hosts", 1))
+		m.Must(t, rig.Recipe(t, "recovery.md", "Surviving hosts", 1))
 	}
 	// Without a trace of the first cluster, nothing on third tells a rehearsal that the restored one has the same jobs.
 	f.third.Must(t, "docker rm -f $(docker ps -aq) && docker network prune -f")
-	restore := rig.Recipe(t, "backup.md", "Restore the cluster", 1)
+	restore := rig.Recipe(t, "recovery.md", "Restore the cluster", 1)
 	exitsWith(t, f.first, "cd /tmp\n"+restore+"systemctl is-active orch", 3, "inactive") // the files are not there
 	f.first.Must(t, restore)
 	f.third.Must(t, "systemctl start orch && ssh root@first orch token | orch join first --token-file -")

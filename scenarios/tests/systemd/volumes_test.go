@@ -102,21 +102,21 @@ func (f *fleet) moveOrders(t *testing.T) {
 	f.first.Must(t, `docker exec -d $(docker ps -qf volume=pgdata) psql -U postgres \
 		-c '\! while pg_isready; do sleep 0.1; done' -c 'insert into orders values (1000)'`)
 	f.first.Await(t, inPostgres("select count(*) from pg_stat_activity where application_name = 'psql'"), "2")
-	f.first.Must(t, "set -e\n"+rig.Recipe(t, "moving-data.md", "Move a service with its data", 1))
+	f.first.Must(t, "set -e\n"+rig.Recipe(t, "volumes.md", "Move a service with its data", 1))
 	exitsWith(t, f.first, "orch ps pg --format '{{.NodeName}}'", 0, "second")
 	f.wantOrders(t)
 	f.first.Must(t, "orch node resume first")
 }
 
 func (f *fleet) copyOrders(t *testing.T) {
-	f.first.Must(t, "set -e\n"+rig.Recipe(t, "replication.md", "Replicate a volume", 1))
+	f.first.Must(t, "set -e\n"+rig.Recipe(t, "volumes.md", "Replicate a volume", 1))
 	f.first.Await(t, "orch volume ls", `(?s)copy, \w+ old.*copy, \w+ old`)
 }
 
 func (f *fleet) repairCopy(t *testing.T) {
 	const findFile = "grep -rl '^# PostgreSQL User Name Maps' /var/lib/docker/volumes/pgdata" // a copy has its own names for files
 	f.third.Must(t, "file=$("+findFile+") && cp -p $file whole && printf rot 1<>$file && touch -r whole $file")
-	exitsWith(t, f.first, rig.Recipe(t, "replication.md", "Checksums", 1), 0, "pg_ident.conf", "repaired")
+	exitsWith(t, f.first, rig.Recipe(t, "volumes.md", "Checksums", 1), 0, "pg_ident.conf", "repaired")
 	f.third.Must(t, "cmp whole $("+findFile+")")
 }
 
@@ -127,7 +127,7 @@ func (f *fleet) restoreOrders(t *testing.T) {
 
 	before := f.first.Must(t, "date -u +%FT%T.%NZ")
 	f.first.Must(t, inPostgres("drop table orders"))
-	wait := beginRecipe(t, f.first, strings.Replace(rig.Recipe(t, "restore.md", "Restore a snapshot", 1), "03:00", before, 1))
+	wait := beginRecipe(t, f.first, strings.Replace(rig.Recipe(t, "recovery.md", "Restore a snapshot", 1), "03:00", before, 1))
 	f.first.Await(t, "cat recipe.log", "no response")
 	f.first.Must(t, "orch exec pg-old.0 sh -c ': >/tmp/recovered'")
 	wait()
@@ -143,7 +143,7 @@ func (f *fleet) moveByHand(t *testing.T) {
 			: >/files/started
 			while :; do sleep 0.1; done' && orch node resume second third`)
 	f.first.Await(t, "ls /srv/files", "started")
-	commands := "export ORCH_API=ssh://root@first\n" + rig.Recipe(t, "moving-data.md", "Move data by hand", 1)
+	commands := "export ORCH_API=ssh://root@first\n" + rig.Recipe(t, "volumes.md", "Move data by hand", 1)
 
 	f.second.Write(t, "/srv/files", "in the way")
 	wait := beginRecipe(t, f.laptop, "! {\n"+commands+"}")

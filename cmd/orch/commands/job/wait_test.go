@@ -29,9 +29,9 @@ func TestRestoreOfTheManualOutlastsTheDefaultTimeout(t *testing.T) {
 			return []api.Task{clitest.Task(0, api.Complete, "home")}, nil
 		})
 	}
-	flags := regexp.MustCompile(`orch run --name fetch (.*)\\`).FindStringSubmatch(testkit.Read(t, "../../../../.github/docs/backup.md"))
+	flags := regexp.MustCompile(`orch run --name fetch (.*)\\`).FindStringSubmatch(testkit.Read(t, "../../../../.github/docs/recovery.md"))
 	if flags == nil {
-		t.Fatal("backup.md runs no job fetch")
+		t.Fatal("recovery.md runs no job fetch")
 	}
 	clitest.Waited(t, slow(), "run --name web "+flags[1]+" restic").Want(t, exit.Done).WantTook(t, 11*time.Minute, time.Hour)
 	clitest.Waited(t, slow(), "run --name web --type batch restic").Want(t, exit.Waiting, "orch wait --for complete --timeout 0 web")

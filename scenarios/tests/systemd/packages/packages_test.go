@@ -69,19 +69,6 @@ func wantText(t *testing.T, text string, parts ...string) {
 	}
 }
 
-// blocksBelow returns the blocks of commands in packages.md, from a heading on.
-func blocksBelow(t *testing.T, heading string) (blocks []string) {
-	t.Helper()
-	_, text, found := strings.Cut(testkit.Read(t, "../../../../.github/docs/packages.md"), "## "+heading+"\n")
-	if !found {
-		t.Fatalf("packages.md has no heading %q", heading)
-	}
-	for _, match := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(text, -1) {
-		blocks = append(blocks, match[1])
-	}
-	return blocks
-}
-
 func TestDist(t *testing.T) {
 	t.Parallel()
 	need(t, "make", "dpkg", "rpm", "perl")
@@ -161,14 +148,11 @@ func TestDist(t *testing.T) {
 		wantText(t, said, "/etc/systemd/system/orch.service runs /usr/local/bin/orch instead of the packaged binary")
 		m.wantAgent(t, version, commit)
 		hint := strings.Join(regexp.MustCompile(`(?m)^  \S.*$`).FindAllString(said, -1), "\n")
-		blocks := blocksBelow(t, "A unit that hides the package's")
-		for _, step := range []struct{ commands, version string }{{hint, later}, {blocks[1], version}, {blocks[0], later}} {
-			m.Must(t, "set -e\n"+step.commands)
-			m.wantAgent(t, step.version, commit)
-			m.want(t, "orch version --format '{{.Client.Version}}'", step.version)
-			m.want(t, "orch nodes -q", node)
-			m.want(t, containers, strings.TrimSpace(db))
-		}
+		m.Must(t, "set -e\n"+hint)
+		m.wantAgent(t, later, commit)
+		m.want(t, "orch version --format '{{.Client.Version}}'", later)
+		m.want(t, "orch nodes -q", node)
+		m.want(t, containers, strings.TrimSpace(db))
 		wantText(t, m.Must(t, "dpkg -i later.deb"), "runs the old binary until it is restarted")
 		wantText(t, m.Must(t, "dpkg --remove orch"), "stopping the agent")
 	})
