@@ -65,7 +65,7 @@ func TestReadme(t *testing.T) {
 
 	deployExamples(ctx, host)
 
-	host.Must(cleanUp)
+	host.Must("set -e\n" + cleanUp)
 	if code := ends(host, rig.EngineTime); code != 0 {
 		t.Errorf("the first node exited with %d, want 0", code)
 	}
@@ -90,7 +90,7 @@ func TestReadme(t *testing.T) {
 	prints(host, ctx, "orch ps", 2, " n1    running ")
 	must(t, host.Shell(ctx, join).Start())
 	prints(host, ctx, "orch nodes", 2, " ready ")
-	host.Must(cleanUp)
+	host.Must(strings.Replace(cleanUp, " shop-web", "", 1))
 	ends(host, rig.EngineTime)
 
 	// The test is root already, and runs the experiment only once.
