@@ -166,6 +166,11 @@ func replay(m *rig.Machine, ctx context.Context, console string) {
 		return strings.ReplaceAll(signInCode.ReplaceAllString(text, "#CODE"), "n2", "n1")
 	}
 	for _, e := range rig.ExchangesOf(console) {
+		if command, inBackground := strings.CutSuffix(e.Command, " &"); inBackground {
+			must(m.T, m.Shell(ctx, command).Start())
+			continue
+		}
+
 		for i, line := range e.Shown {
 			e.Shown[i] = normalize(line)
 		}
