@@ -62,6 +62,11 @@ func TestAPIPage(t *testing.T) {
 	run(rig.Recipe(t, "api.md", "Run a pipeline", 2), "sum: 14\n")
 	run("step failing 2 '' 'exit $ORCH_INDEX' || echo stopped", "stopped\n")
 
+	run("step ordered 3 '' 'echo note >&2; echo $ORCH_INDEX' | paste -s", "0\t1\t2\n")
+	run("api /v1/jobs/demo-ordered/restart -X POST || true", "To repeat one: orch restart demo-ordered.0")
+	run("api /v1/tasks/demo-ordered.0/restart -X POST")
+	run("step long 1 $(printf %0100000d 1) 'echo $INPUT' | wc -L", "100000\n")
+
 	// A second call must return the result of the first, as after an interruption.
 	const random = "$(step random 1 '' 'read id </proc/sys/kernel/random/uuid; echo $id')"
 	run("first="+random+" && [ $first = "+random+" ] && echo same", "same\n")
