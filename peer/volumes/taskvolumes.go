@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -112,8 +111,7 @@ func (m *Manager) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolum
 			WithHint(reason.TryRemoveJob)
 	}
 	if jobs := borrowersOf(m.state.View(), m.containersMounting(req.Name)); len(jobs) > 0 {
-		return rpc.Empty{}, api.Errorf(api.VolumeInUse, "volume %s is used by %s, through volumes_from", req.Name, strings.Join(jobs, ", ")).
-			WithHint("to release the volume, first run: orch rm %s", strings.Join(jobs, " "))
+		return rpc.Empty{}, world.VolumeBorrowed(req.Name, jobs)
 	}
 	return rpc.Empty{}, m.deleteTaskVolume(ctx, entry, req.Purge)
 }

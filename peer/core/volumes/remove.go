@@ -213,6 +213,8 @@ func (p *Planner) removeWith(
 				return nil, err
 			}
 			removal.MarkUnused()
+		} else if borrowers := w.BorrowersOf(volume); len(borrowers) > 0 {
+			return nil, world.VolumeBorrowed(name, borrowers)
 		}
 
 		// A former primary may have writes that were never replicated. RemovalUnrequested makes

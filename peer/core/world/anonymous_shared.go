@@ -2,6 +2,7 @@ package world
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/reason"
@@ -55,6 +56,31 @@ func (w *World) SharedAnonymous(job *record.Job, key record.SlotKey) []SharedSet
 		})
 	}
 	return sets
+}
+
+// BorrowersOf lists the jobs whose tasks may mount a Compose file's anonymous volume through volumes_from. A running task keeps the
+// mount after the owning job is removed, so only the volume's name tells its owner: see [api.AnonymousVolume].
+func (w *World) BorrowersOf(volume *record.Volume) (jobs []string) {
+	isOwner := func(source api.VolumeSource) bool { return strings.HasPrefix(volume.Key.Name, source.Job+"_") }
+	for name := range w.Index.UnfinishedJobs() {
+		job := w.Job(name)
+		if job == nil || job.Removed || job.Stopped || job.Spec.Project() != volume.Project {
+			continue
+		}
+
+		runsOn := func(node api.NodeID) bool { return w.LiveTasksOn(node, job) > 0 }
+		if slices.ContainsFunc(job.Spec.VolumesFrom(), isOwner) && slices.ContainsFunc(w.NodesWithVolume(volume), runsOn) {
+			jobs = append(jobs, name)
+		}
+	}
+	slices.Sort(jobs)
+	return jobs
+}
+
+// VolumeBorrowed returns the refusal to remove a volume that the jobs mount through volumes_from.
+func VolumeBorrowed(name string, jobs []string) error {
+	return api.Errorf(api.VolumeInUse, "volume %s is used by %s, through volumes_from", name, strings.Join(jobs, ", ")).
+		WithHint("to release the volume, first run: orch rm %s", strings.Join(jobs, " "))
 }
 
 // appendShared appends a set without the volumes whose paths are taken, and marks the remaining paths as taken.

@@ -233,6 +233,24 @@ func TestAnonymousVolumeStaysWhileAnotherServiceMountsIt(t *testing.T) {
 	}
 }
 
+func TestAnonymousVolumeOfARemovedServiceStaysWhileAnotherMountsIt(t *testing.T) {
+	inYear(t, setup{machines: 2}, func(y *year) {
+		const db, backup = `{image: "db:1", volumes: ["/anon"]}`, `{image: "backup:1", volumes_from: ["db:ro"], profiles: [tools]}`
+		y.do("compose shop {services: {db: %s}}", db) // a volume that is shared from the start is an ordinary named one
+		y.do("m1: orch compose up -d %s", ofShop).want(0)
+		y.do("compose shop {services: {db: %s, backup: %s}}", db, backup)
+		y.do("m1: orch compose up -d %s --profile tools", ofShop).want(0)
+		y.do("m1: orch compose down %s", ofShop).want(0)
+
+		const refusal = "is used by shop-backup, through volumes_from"
+		y.do("orch volume rm shop-db_anon").want(1, refusal)
+		y.do("m1: orch compose down --volumes %s", ofShop).want(1, refusal)
+
+		y.do("orch rm shop-backup").want(0)
+		y.do("orch volume rm shop-db_anon").want(0)
+	})
+}
+
 func TestLeftoverStepDoesNotRunBesideItsService(t *testing.T) {
 	const file = `compose shop {services: {db: {image: "db:%d", volumes: ["store:/data"]%s}}, volumes: {store: {}}}`
 	inYear(t, setup{machines: 2}, func(y *year) {
