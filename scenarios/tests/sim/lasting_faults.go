@@ -8,6 +8,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
 // This file has faults that last beyond the chaos, while the hosts in Plan.Core are healed. That is easy for a cluster if all nodes
@@ -87,6 +88,24 @@ func (s *Sim) stayBroken(rest []Step) {
 func (s *Sim) halfBroken(agents []*agent, id api.NodeID) bool {
 	h := s.byID[id]
 	return h != nil && h.outside && len(agents) > 0 && agents[0].holdsAlive(id)
+}
+
+// hasStrandedWorker reports whether the update of a single worker waits for a half-broken node to stop it.
+func (s *Sim) hasStrandedWorker() bool {
+	agents := s.healed()
+	if len(agents) == 0 {
+		return false
+	}
+
+	table := agents[0].core.Table
+	return slices.ContainsFunc(jobNames, func(name string) bool {
+		job := table.Job(name)
+		if job == nil {
+			return false
+		}
+		rec := table.Slot(job.Slot(0))
+		return rec != nil && rec.Hash != job.Hash && world.RunsAlone(&job.Spec, rec) && s.halfBroken(agents, rec.Owner())
+	})
 }
 
 // inProgress reports whether a slot will soon be tried again, or whether a node that the healed nodes can reach still has to report on

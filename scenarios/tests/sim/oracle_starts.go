@@ -56,7 +56,7 @@ func (s *Sim) checkAttempt(h *host, c *runtime.Container) {
 		s.violate("epoch", "%s starts %s after epoch %d", h.name, c.Labels.Task(), s.last[key])
 	}
 	s.last[key] = max(s.last[key], c.Labels.Epoch)
-	if at, ok := s.stays[slot]; ok && at != c.Labels.Node && !s.spared[slot] {
+	if at, ok := s.stays[slot]; ok && at != c.Labels.Node && !s.spared[slot] && !s.sharesWithSpare(at, c.Labels.Job) {
 		s.violate("moved", "%s starts %s, which had no reason to move", h.name, c.Labels.Task())
 	}
 	notes := 3 // of an award; it is forgotten only with as many disks

@@ -138,13 +138,20 @@ func (s *Sim) stay() {
 
 // maySpread reports whether the host runs several tasks of the job, while another host runs none.
 func (s *Sim) maySpread(h *host, job string) bool {
-	tasksOn := func(h *host) (count int) {
-		for _, c := range h.engine.containers {
-			if c.Labels.Job == job && c.State == runtime.Running {
-				count++
-			}
+	return h.tasksOf(job) > 1 && slices.ContainsFunc(s.hosts, func(other *host) bool { return other.tasksOf(job) == 0 })
+}
+
+// sharesWithSpare reports whether a spare may have put a second task of the job on the node, so that either may move away.
+func (s *Sim) sharesWithSpare(node api.NodeID, job string) bool {
+	return s.sparedJobs[job] && s.byID[node].tasksOf(job) > 1
+}
+
+// tasksOf counts the running containers of the job.
+func (h *host) tasksOf(job string) (count int) {
+	for _, c := range h.engine.containers {
+		if c.Labels.Job == job && c.State == runtime.Running {
+			count++
 		}
-		return count
 	}
-	return tasksOn(h) > 1 && slices.ContainsFunc(s.hosts, func(other *host) bool { return tasksOn(other) == 0 })
+	return count
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core/record"
+	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -73,7 +74,7 @@ func (s *Sim) checkQuiet() (moved bool) {
 		return true
 	}
 
-	if s.full(s.healed(), specOf("web", 1, 0).Resources) || s.lostAny() || s.hasGlobalJob() {
+	if s.full(s.healed(), specOf("web", 1, 0).Resources) || s.lostAny() || s.hasGlobalJob() || s.hasStrandedWorker() {
 		if n := s.auctions - auctions; n > pendingMost {
 			s.violate("unquiet", "%d auctions within %s, although no node can take a task", n, quietTime)
 		}
@@ -248,9 +249,11 @@ func (s *Sim) mayStayDown(agents []*agent, j *record.Job, k record.SlotKey, rec 
 	return s.usedAllAttempts(rec) || s.lostOnlyTry(agents, j, rec) || s.waitsForRemoval(agents, j, k)
 }
 
-// mayStillRun reports whether rec says that a task runs the current version of j, or that a batch task is stopping.
+// mayStillRun reports whether rec says that a task runs the current version of j, or that a batch task is stopping. A single worker may
+// run an old version, because its update waits until its node stops it.
 func mayStillRun(j *record.Job, rec *record.Assignment) bool {
-	return rec.State == api.Running && rec.Hash == j.Hash || rec.State == api.Stopping && batch(j.Spec.Name)
+	mayStay := rec.Hash == j.Hash || world.RunsAlone(&j.Spec, rec)
+	return rec.State == api.Running && mayStay || rec.State == api.Stopping && batch(j.Spec.Name)
 }
 
 // misplacedService is misplacedSlot for a wanted slot of a service, which needs exactly one instance.
