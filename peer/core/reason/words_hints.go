@@ -10,6 +10,7 @@ const (
 	TryJobs       = "to list jobs, run: orch jobs"
 	TryUpdate     = "choose another name; to replace the existing job, use PUT /v1/jobs/%[1]s; " +
 		"to change it from the command line: orch update %[1]s"
+	TryRelease   = "to release the volume, first run: orch rm %s"
 	TryRemoveJob = "to remove a job and delete all its volumes with their data, run: orch rm --volumes JOB"
 	TryNewVolume = "keep the existing settings, or use another volume name. " +
 		"To recreate the volume, remove the jobs that use it (orch rm), then delete the volume and its data: orch volume rm %s"
@@ -30,6 +31,7 @@ const (
 	TryRepairCopies  = "repair the copies (see orch volume ls), or bring back the node that has the data; " +
 		"to start from the complete copies only, with the other volumes empty, run: orch move %s %s --without-data"
 	TryRestart = "to run all tasks of the job again: orch restart %s"
+	TryRepeat  = "to repeat them all, give the label orch.run a new value. To repeat one: orch restart %s.0"
 )
 
 // MoveCommand is how advice to move a task begins. Package record looks for it in sentences that come without a [Kind].

@@ -80,7 +80,7 @@ func (w *World) BorrowersOf(volume *record.Volume) (jobs []string) {
 // VolumeBorrowed returns the refusal to remove a volume that the jobs mount through volumes_from.
 func VolumeBorrowed(name string, jobs []string) error {
 	return api.Errorf(api.VolumeInUse, "volume %s is used by %s, through volumes_from", name, strings.Join(jobs, ", ")).
-		WithHint("to release the volume, first run: orch rm %s", strings.Join(jobs, " "))
+		WithHint(reason.TryRelease, strings.Join(jobs, " "))
 }
 
 // appendShared appends a set without the volumes whose paths are taken, and marks the remaining paths as taken.
