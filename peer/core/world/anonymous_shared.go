@@ -58,10 +58,15 @@ func (w *World) SharedAnonymous(job *record.Job, key record.SlotKey) []SharedSet
 	return sets
 }
 
-// BorrowersOf lists the jobs whose tasks may mount a Compose file's anonymous volume through volumes_from. A running task keeps the
-// mount after the owning job is removed, so only the volume's name tells its owner: see [api.AnonymousVolume].
+// BorrowersOf lists the jobs whose running tasks may still mount the anonymous volume of a removed job through volumes_from. Only the
+// volume's name identifies that job: see [api.AnonymousVolume].
 func (w *World) BorrowersOf(volume *record.Volume) (jobs []string) {
-	isOwner := func(source api.VolumeSource) bool { return strings.HasPrefix(volume.Key.Name, source.Job+"_") }
+	isRemovedOwner := func(source api.VolumeSource) bool {
+		owner := w.Job(source.Job)
+		isRemoved := owner == nil || owner.Removed
+		return isRemoved && strings.HasPrefix(volume.Key.Name, source.Job+"_")
+	}
+
 	for name := range w.Index.UnfinishedJobs() {
 		job := w.Job(name)
 		if job == nil || job.Removed || job.Stopped || job.Spec.Project() != volume.Project {
@@ -69,7 +74,7 @@ func (w *World) BorrowersOf(volume *record.Volume) (jobs []string) {
 		}
 
 		runsOn := func(node api.NodeID) bool { return w.LiveTasksOn(node, job) > 0 }
-		if slices.ContainsFunc(job.Spec.VolumesFrom(), isOwner) && slices.ContainsFunc(w.NodesWithVolume(volume), runsOn) {
+		if slices.ContainsFunc(job.Spec.VolumesFrom(), isRemovedOwner) && slices.ContainsFunc(w.NodesWithVolume(volume), runsOn) {
 			jobs = append(jobs, name)
 		}
 	}

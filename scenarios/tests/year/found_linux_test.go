@@ -251,6 +251,18 @@ func TestAnonymousVolumeOfARemovedServiceStaysWhileAnotherMountsIt(t *testing.T)
 	})
 }
 
+// The name of db_test's volume begins like those of db, which backup mounts.
+func TestVolumesFromDoesNotHoldTheVolumeOfASimilarlyNamedService(t *testing.T) {
+	inYear(t, setup{machines: 1}, func(y *year) {
+		const db, backup = `{image: "db:1", volumes: ["/anon"]}`, `{image: "backup:1", volumes_from: ["db:ro"]}`
+		y.do("compose shop {services: {db: %[1]s, db_test: %[1]s, backup: %[2]s}}", db, backup)
+		y.do("m1: orch compose up -d %s", ofShop).want(0)
+
+		y.do("orch rm shop-db_test").want(0)
+		y.do("orch volume rm shop-db_test_anon").want(0)
+	})
+}
+
 func TestLeftoverStepDoesNotRunBesideItsService(t *testing.T) {
 	const file = `compose shop {services: {db: {image: "db:%d", volumes: ["store:/data"]%s}}, volumes: {store: {}}}`
 	inYear(t, setup{machines: 2}, func(y *year) {
