@@ -41,6 +41,7 @@ type agent struct {
 	sorted      []members.Member               // members in order; nil if out of date
 	wrong       map[api.NodeID]time.Duration   // until when this agent wrongly takes each node for dead
 	reviving    map[record.SlotKey]uint64      // the epochs of the old instances that the agent has set out to start again
+	reusing     map[string]uint64              // the epochs of the attempts that set out to start an earlier container, by its ID
 	tags        map[string]string              // what gossip tells the others about this node
 	tagsVersion int                            // how often the tags have changed
 	everSynced  bool                           // whether a sync of tables has ever completed
@@ -74,6 +75,7 @@ func newAgent(h *host, boot string) *agent {
 		detector: members.NewDetector(h.sim.rng.IntN),
 		auctions: map[string]*auction{}, links: map[api.NodeID]*link{},
 		members: map[api.NodeID]*members.Member{}, wrong: map[api.NodeID]time.Duration{}, reviving: map[record.SlotKey]uint64{},
+		reusing: map[string]uint64{},
 	}
 	a.started, a.table = a.now(), gossip.NewTable(record.Rules())
 
@@ -221,9 +223,7 @@ func (a *agent) tick() {
 			rewrite.IsAutomatic = true
 			a.sim.write(a.host, action.String(), rewrite)
 		case action.Start:
-			if a.isEarlier(action.Key, action.Epoch) {
-				a.reviving[action.Key] = action.Epoch
-			}
+			a.noteStart(action)
 			a.execute(a.core.Flow(action))
 		case action.Relist:
 			a.relist()

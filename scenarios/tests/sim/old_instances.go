@@ -3,6 +3,7 @@ package sim
 import (
 	"time"
 
+	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -49,12 +50,24 @@ func (h *host) revives(l runtime.Labels) bool {
 	return begun || h.agent.isEarlier(k, l.Epoch)
 }
 
-// reusesSince reports whether, by the table, an attempt on this host with at least that epoch has taken over the container. A rollback
-// does so with the old instance, which keeps the epoch in its labels.
+// reusesSince reports whether an attempt on this host with at least that epoch has set out to start the container. A rollback does so
+// with the old instance, which keeps the epoch in its labels. A rival attempt may win the record while it starts.
 func (h *host) reusesSince(c *runtime.Container, epoch uint64) bool {
-	l := c.Labels
-	rec := h.agent.core.Table.Slot(record.SlotKey{Job: l.Job, Incarnation: l.Incarnation, Slot: l.Slot})
-	return rec != nil && rec.Owner() == h.agent.id && rec.ReusedContainer == c.ID && rec.RunEpoch() >= epoch
+	begun := h.agent.reusing[c.ID]
+	delete(h.agent.reusing, c.ID)
+	return begun >= epoch
+}
+
+// noteStart records why the table allows a start with an old epoch, since the table may change before the container runs.
+func (a *agent) noteStart(start action.Start) {
+	if a.isEarlier(start.Key, start.Epoch) {
+		a.reviving[start.Key] = start.Epoch
+	}
+
+	rec := a.core.Table.Slot(start.Key)
+	if rec != nil && rec.Owner() == a.id && rec.ReusedContainer != "" {
+		a.reusing[rec.ReusedContainer] = rec.RunEpoch()
+	}
 }
 
 // isEarlier reports whether, by this node's table, its instance with that epoch is the old one that still serves slot k.

@@ -75,7 +75,7 @@ var tellingSeeds = map[string][]uint64{
 	"outages-in-turn":               {1, 2},
 	"partition-heals":               {0, 2200013},
 	"paused-coordinator":            {0},
-	"placement-constraints":         {0, 14, 4000021},
+	"placement-constraints":         {0, 14, 561, 4000021},
 	"planned-replacements":          {0},
 	"power-cut":                     {0, 4, 11, 31000021, 156000031},
 	"power-cut-during-batch":        {0},
