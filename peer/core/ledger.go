@@ -80,6 +80,11 @@ func (l *Ledger) Committed() (bidding.Ledger, int) {
 	return l.cache.ledger, l.cache.tasks
 }
 
+// hasTaskOf reports whether the last result of [Ledger.Committed] includes a task of the job.
+func (l *Ledger) hasTaskOf(job *record.Job) bool {
+	return l.cache.byJob[job.Spec.Name].tasks > 0
+}
+
 // countChanges brings the cache up to date.
 func (l *Ledger) countChanges() {
 	names, all := l.changes.Next(l.index, l.machine.listing.At)

@@ -126,6 +126,11 @@ func (t *Tasks) attachLookups(w *world.World, local *reconcile.State) {
 	local.PredecessorMayRun = func(assignment *record.Assignment) bool {
 		return t.replacedMayStillRun(w, assignment)
 	}
+	local.MustAvoidNode = func(key record.SlotKey) bool {
+		job := t.index.Job(key.Job)
+		isGroupHere := slices.ContainsFunc(w.JobsApartFrom(&job.Spec), t.ledger.hasTaskOf)
+		return isGroupHere && !w.IsExemptFromApart(w.Self, job, key)
+	}
 	local.HasBusyConnections = func(id string) bool {
 		return t.cfg.HasBusyConnections != nil && t.cfg.HasBusyConnections(id)
 	}

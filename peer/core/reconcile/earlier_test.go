@@ -65,6 +65,11 @@ func TestReconcileServes(t *testing.T) {
 			with(runtime.Exited, failed("other", known(w, false, 1)))(w)
 			w.Now = w.Now.Add(time.Second)
 		}, []string{"start web.0@2 (restarts 2)"}},
+		{"the node has taken another job of the group", func(w *localWorld) {
+			with(runtime.Exited, failed("other", known(w, false, 1)))(w)
+			w.Now = w.Now.Add(time.Second)
+			w.MustAvoidNode = func(record.SlotKey) bool { return true }
+		}, []string{"nothing serves web.0@3"}},
 		{"the pause is not over", func(w *localWorld) {
 			with(runtime.Exited, failed("other", known(w, false, 1)))(w)
 		}, nil},

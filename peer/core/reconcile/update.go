@@ -302,6 +302,11 @@ func (s *State) restartOldInstance(
 		return abandonOldInstance(key, attempt)
 	}
 
+	// Records that arrive out of order can name the instance again after this node has released its place.
+	if s.MustAvoidNode != nil && s.MustAvoidNode(key) {
+		return abandonOldInstance(key, attempt)
+	}
+
 	// An instance that has to give way to the attempt would only be stopped again.
 	i := slices.IndexFunc(containers, func(c action.Container) bool { return c.ID == old.ContainerID })
 	if i >= 0 && s.whyStopStray(key, attempt, &containers[i]) != nil {

@@ -5,7 +5,7 @@ var tellingSeeds = map[string][]uint64{
 	"all-kinds-of-jobs":             {57000019},
 	"all-starts-fail":               {0},
 	"all-tables-lost":               {0, 1000005},
-	"anti-affinity":                 {0},
+	"anti-affinity":                 {0, 843},
 	"apart-after-update":            {1},
 	"at-most-once":                  {1, 101},
 	"at-most-once-declined":         {107},
