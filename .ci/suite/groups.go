@@ -20,7 +20,7 @@ type group struct {
 
 	docker dockertest.Flavor // the group gets an engine of this flavor in place of the host's own; "" keeps the host's
 
-	short      bool // with -short, and without the integration tests; go test may answer from its cache
+	short      bool // with -short, and without the integration tests; outside CI, go test may answer from its cache
 	race       bool // under the race detector
 	wide       bool // more packages run at once than there are cores, since many of them mostly wait
 	background bool // it runs beside the other groups at the lowest priority, so its tests must not depend on real time

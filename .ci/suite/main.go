@@ -184,7 +184,7 @@ func goTest(ctx context.Context, r *report, g group, box sandbox, packages []str
 		env = append(env, "GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE")) // else each process waits a second before it ends
 	}
 
-	args := slices.Concat([]string{"test"}, goFlags(g), box.flags())
+	args := slices.Concat([]string{"test"}, goFlags(g, r.strict), box.flags())
 	for _, pkg := range packages {
 		args = append(args, "./"+pkg)
 	}
@@ -206,7 +206,7 @@ func goTest(ctx context.Context, r *report, g group, box sandbox, packages []str
 }
 
 // goFlags returns the flags of go test for a group.
-func goFlags(g group) []string {
+func goFlags(g group, strict bool) []string {
 	minutes := 30 * *count
 	if g.background {
 		minutes *= 2
@@ -216,9 +216,13 @@ func goFlags(g group) []string {
 	if g.short {
 		flags = append(flags, "-short")
 	}
-	if !g.short || *count != 1 {
+
+	// The cache of results ignores capabilities, so it can replay the skips of an unprivileged run.
+	mayUseCache := g.short && *count == 1 && !strict
+	if !mayUseCache {
 		flags = append(flags, fmt.Sprint("-count=", *count))
 	}
+
 	if g.race {
 		flags = append(flags, "-race")
 	}

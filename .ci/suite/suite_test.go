@@ -74,6 +74,22 @@ func TestSkipsWithoutCapabilities(t *testing.T) {
 	}
 }
 
+func TestCachedResults(t *testing.T) {
+	for _, test := range []struct {
+		short, strict bool
+		wantCached    bool
+	}{
+		{short: true, strict: false, wantCached: true},
+		{short: true, strict: true, wantCached: false},
+		{short: false, strict: false, wantCached: false},
+	} {
+		flags := goFlags(group{short: test.short}, test.strict)
+		if got := !slices.Contains(flags, "-count=1"); got != test.wantCached {
+			t.Errorf("%+v: got the flags %q, want cached results: %t", test, flags, test.wantCached)
+		}
+	}
+}
+
 func TestSlowestTests(t *testing.T) {
 	r := newReport(io.Discard, false)
 	for _, e := range []event{
