@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/peer/core/index"
+	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -77,6 +80,38 @@ func TestMinority(t *testing.T) {
 			w.NoteAnswers()
 			if got := w.Nodes[api.NodeID(strconv.Itoa(len(test.others)-1))].Contact.WrittenOff; got != test.writesOff {
 				t.Errorf("the last member: got written off %v, want %v", got, test.writesOff)
+			}
+		})
+	}
+}
+
+func TestMinorityPlacesOnlyItsOwnNewJobs(t *testing.T) {
+	for _, test := range []struct {
+		name, writer string
+		age          time.Duration
+		wantPlaced   bool
+	}{
+		{name: "written here during the partition", writer: "self.boot", age: time.Second, wantPlaced: true},
+		{name: "written on this side during the partition", writer: "0.boot", age: time.Second, wantPlaced: true},
+		{name: "written here before the partition", writer: "self.boot", age: time.Minute},
+		{name: "written on the other side", writer: "1.boot", age: time.Second},
+		{name: "written automatically on the other side", writer: "-1.boot", age: time.Second},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			w := membersAfterDeath("addd")
+			w.Index = index.New(w.Self, w.Now, nil, testkit.Quiet())
+			w.AssignmentOf = w.Index.Slot
+			w.PinRecord = w.Index.Pin
+			w.Minority = w.FindMinority(time.Time{})
+
+			job := nodetest.Job("report", 1)
+			job.Spec.Type = api.BatchJob
+			job.Stamp.Writer = test.writer
+			job.UpdatedAt = w.Now.Add(-test.age)
+
+			why := w.WhyNoTakeover(job, job.Slot(0))
+			if got := why == nil; got != test.wantPlaced {
+				t.Errorf("got placed %v (%v), want %v", got, why, test.wantPlaced)
 			}
 		})
 	}
