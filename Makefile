@@ -23,7 +23,7 @@ VET_MACOS = GOGC=400 GOOS=darwin GOARCH=arm64 go vet ./...
 # because the tests run thousands of nodes on as few as two cores.
 SUITE = go build -o .cache/suite ./.ci/suite && GOGC=400 ORCH_BIN='$(CURDIR)/bin/orch' exec .cache/suite
 
-.PHONY: help build dist test test-all test-random test-stores test-unprivileged test-vm preflight stress fuzz soak client check lint vuln demo demo-stop sim bench docs clean
+.PHONY: help build dist test test-all test-ci test-random test-stores test-unprivileged test-vm preflight stress fuzz soak client check lint vuln demo demo-stop sim bench docs clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -45,8 +45,11 @@ dist: ## build archives, .deb and .rpm packages, and checksums in DIST=dist (for
 test: build ## run go test -short ./... and a smoke test with real nodes
 	@$(SUITE) test
 
-test-all: build ## run make test, all tests that -short skips, and the Docker, systemd, browser and race tests (AFTER=test skips make test)
-	@$(SUITE) $(if $(AFTER),,test) test-all
+test-all: build ## run make test, all tests that -short skips, and the Docker, systemd, browser and race tests
+	@$(SUITE) test test-all
+
+test-ci: build ## run what make test-all adds to make test, without the slowest tests of real nodes
+	@$(SUITE) -quick test-all
 
 # A seed does not determine these runs, so CI leaves them out. Each test skips itself unless a flag or variable asks for it.
 FIRST ?= 1

@@ -16,6 +16,7 @@ type group struct {
 	dirs    []string // of its packages, as patterns of the go command; nil means all packages that no other group owns
 	repeats bool     // it runs tests of other groups in another way, and so owns no package
 	tests   []string // if not nil, only these tests run
+	leftOut []string // these tests do not run; -quick sets it
 	flags   []string // for the tests
 
 	docker dockertest.Flavor // the group gets an engine of this flavor in place of the host's own; "" keeps the host's

@@ -26,6 +26,7 @@ var (
 	count   = flag.Int("count", 1, "run each test so many times")
 	busy    = flag.Bool("busy", false, "keep all cores busy meanwhile")
 	only    = flag.String("run", "", "only run the tests whose names match this `regexp`")
+	quick   = flag.Bool("quick", false, "leave out the weekly tests, as CI does")
 	slowest = flag.Int("slowest", 8, "print this many of the slowest tests after each group")
 )
 
@@ -72,6 +73,10 @@ func run(ctx context.Context, names []string) (ok bool, err error) {
 
 	var foreground, background []group
 	for _, g := range chosen {
+		if *quick {
+			g.leftOut = weekly[g.name]
+		}
+
 		g.background = g.background && len(chosen) > 1 && !*busy // it would starve beside the CPU load
 		if g.background {
 			background = append(background, g)
@@ -103,6 +108,9 @@ func runGroups(ctx context.Context, r *report, chosen []group, packages []string
 
 		began := time.Now()
 		fmt.Fprintf(r.out, "== %s: %s\n", g.name, g.about)
+		if g.leftOut != nil {
+			fmt.Fprintf(r.out, "leaving out %d slow tests; make test-all runs them\n", len(g.leftOut))
+		}
 		runGroup(ctx, r, g, own)
 		took := time.Since(began).Round(time.Second)
 		fmt.Fprintf(r.out, "== %s took %s\n\n", g.name, took)
@@ -207,7 +215,7 @@ func goTest(ctx context.Context, r *report, g group, box sandbox, packages []str
 
 // goFlags returns the flags of go test for a group.
 func goFlags(g group, strict bool) []string {
-	minutes := 30 * *count
+	minutes := 45 * *count
 	if g.background {
 		minutes *= 2
 	}
@@ -234,9 +242,17 @@ func goFlags(g group, strict bool) []string {
 	case *only != "":
 		flags = append(flags, "-run="+*only)
 	case g.tests != nil:
-		flags = append(flags, "-run=^("+strings.Join(g.tests, "|")+")$")
+		flags = append(flags, "-run="+anyOf(g.tests))
+	}
+	if g.leftOut != nil {
+		flags = append(flags, "-skip="+anyOf(g.leftOut))
 	}
 	return flags
+}
+
+// anyOf returns a pattern that matches exactly the named tests.
+func anyOf(tests []string) string {
+	return "^(" + strings.Join(tests, "|") + ")$"
 }
 
 // spin keeps a core busy until ctx ends.

@@ -9,9 +9,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/exitae337/orchestergo/api/testkit"
 )
 
-// CI runs the targets test and test-all, which together must run the whole tests of each package once.
+// The targets test and test-all together must run the whole tests of each package once.
 func TestEachPackageHasOneOwner(t *testing.T) {
 	t.Chdir("../..")
 	packages, err := findPackages()
@@ -39,6 +41,36 @@ func TestEachPackageHasOneOwner(t *testing.T) {
 		for _, dir := range g.dirs {
 			if !slices.ContainsFunc(packages, group{dirs: []string{dir}}.has) {
 				t.Errorf("the group %s: got no tests in %s, want some", g.name, dir)
+			}
+		}
+	}
+}
+
+// A renamed test would silently return to CI.
+func TestWeeklyTestsExist(t *testing.T) {
+	t.Chdir("../..")
+	packages, err := findPackages()
+	testkit.Must(t, err)
+
+	for name, tests := range weekly {
+		chosen, err := choose([]string{name})
+		testkit.Must(t, err)
+
+		var source strings.Builder
+		for _, pkg := range packages {
+			if !chosen[0].has(pkg) {
+				continue
+			}
+			files, err := filepath.Glob(pkg + "/*_test.go")
+			testkit.Must(t, err)
+			for _, file := range files {
+				source.WriteString(testkit.Read(t, file))
+			}
+		}
+
+		for _, test := range tests {
+			if got := strings.Count(source.String(), "\nfunc "+test+"("); got != 1 {
+				t.Errorf("the group %s: got %d tests named %s, want 1", name, got, test)
 			}
 		}
 	}

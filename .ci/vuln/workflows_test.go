@@ -44,7 +44,7 @@ func TestWorkflowsUseTheNewestPatchOfGo(t *testing.T) {
 	want := directive[1] + ".x"
 	setsUpGo := func(step workflowStep) bool { return strings.HasPrefix(step.Uses, "actions/setup-go@") }
 
-	for _, file := range []string{"ci.yml", "random.yml", "release.yml"} {
+	for _, file := range []string{"ci.yml", "weekly.yml", "release.yml"} {
 		for name, job := range readJobs(t, file) {
 			if job.Uses != "" {
 				continue
@@ -62,9 +62,9 @@ func TestWorkflowsUseTheNewestPatchOfGo(t *testing.T) {
 	}
 }
 
-func TestReleaseWaitsForTheRandomTests(t *testing.T) {
+func TestReleaseWaitsForTheWeeklyTests(t *testing.T) {
 	jobs := readJobs(t, "release.yml")
-	if got, want := jobs[jobs["publish"].Needs].Uses, "./.github/workflows/random.yml"; got != want {
+	if got, want := jobs[jobs["publish"].Needs].Uses, "./.github/workflows/weekly.yml"; got != want {
 		t.Errorf("the job publish waits for %q, want %q", got, want)
 	}
 }

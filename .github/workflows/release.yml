@@ -8,13 +8,13 @@ permissions:
   contents: write # to publish the release
 
 jobs:
-  random:
-    uses: ./.github/workflows/random.yml
+  tests:
+    uses: ./.github/workflows/weekly.yml
     permissions:
       contents: read
 
   publish:
-    needs: random
+    needs: tests
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:

@@ -1,4 +1,4 @@
-name: Random tests
+name: Weekly tests
 
 on:
   schedule:
@@ -10,6 +10,20 @@ permissions:
   contents: read
 
 jobs:
+  all:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # tests build earlier releases
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version: 1.27.x
+          check-latest: true
+      - run: sudo --preserve-env env "PATH=$PATH" bash .ci/run test-all
+
   random:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
