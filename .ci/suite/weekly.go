@@ -1,7 +1,7 @@
 package main
 
-// weekly has the tests that CI leaves out in order to end within an hour on two cores, by group. Each starts several Docker engines or
-// whole machines. A feature keeps one test on real nodes in CI, and so do the README and each promise about releases.
+// weekly has the slow tests that CI leaves out in order to end within an hour on two cores, by group. The README's commands and each
+// promise about releases must keep a test in CI.
 var weekly = map[string][]string{
 	"docker": {
 		"TestDockerAlertOfFailingDomain",
