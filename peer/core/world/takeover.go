@@ -184,10 +184,15 @@ func (m *Minority) mayKnow(w *World, job *record.Job) bool {
 	if job.UpdatedAt.Before(w.AwakeSince) || job.UpdatedAt.After(w.Now) {
 		return true // an earlier boot may have passed the job on, or its date is wrong
 	}
+	if slices.ContainsFunc(m.Unreached, func(n *Node) bool { return n.AnsweredAt.After(job.UpdatedAt) }) {
+		return true
+	}
 
-	// When a partition heals, a version that the other side wrote can arrive before the records of its tasks.
-	writer := record.WriterID(job.Stamp)
-	if slices.ContainsFunc(m.Unreached, func(n *Node) bool { return n.ID == writer || n.AnsweredAt.After(job.UpdatedAt) }) {
+	// When a partition heals, a version that the other side wrote can arrive before the records of its tasks. A member that was alive all
+	// along is on this side, even if it counts as unreached for a late answer.
+	writer := w.Node(record.WriterID(job.Stamp))
+	wasAway := !writer.Alive || writer.AliveChangedAt.After(job.UpdatedAt)
+	if wasAway && slices.Contains(m.Unreached, writer) {
 		return true
 	}
 

@@ -93,12 +93,15 @@ func TestMinorityPlacesOnlyItsOwnNewJobs(t *testing.T) {
 	}{
 		{name: "written here during the partition", writer: "self.boot", age: time.Second, wantPlaced: true},
 		{name: "written on this side during the partition", writer: "0.boot", age: time.Second, wantPlaced: true},
+		{name: "written on this side by a member that answers late", writer: "4.boot", age: time.Second, wantPlaced: true},
+		{name: "written by a member that has just returned", writer: "5.boot", age: time.Second},
 		{name: "written here before the partition", writer: "self.boot", age: time.Minute},
 		{name: "written on the other side", writer: "1.boot", age: time.Second},
 		{name: "written automatically on the other side", writer: "-1.boot", age: time.Second},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			w := membersAfterDeath("addd")
+			w := membersAfterDeath("adddgg")
+			w.Nodes["5"].AliveChangedAt = w.Now
 			w.Index = index.New(w.Self, w.Now, nil, testkit.Quiet())
 			w.AssignmentOf = w.Index.Slot
 			w.PinRecord = w.Index.Pin

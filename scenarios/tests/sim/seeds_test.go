@@ -58,7 +58,7 @@ var tellingSeeds = map[string][]uint64{
 	"make-room":                     {0},
 	"max-attempts":                  {0},
 	"memory-in-use":                 {0},
-	"minority-cut-off":              {0, 3},
+	"minority-cut-off":              {0, 3, 163000015},
 	"move-in-partition":             {0},
 	"move-to-copy-while-running":    {0},
 	"named-volumes":                 {0, 13},
