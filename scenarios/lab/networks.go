@@ -19,11 +19,16 @@ import (
 // directory, which shows to which lab they belong.
 const labelFolder = "orch.network.folder"
 
+// lateFirstNetwork is how long a lab without networks waits for one. Its agents may have been killed while a busy engine was creating
+// their first, and no removal has shown how slow that engine is.
+const lateFirstNetwork = 4 * time.Second
+
 // sweepNetworks removes the networks of nodes below dir, with their gateways. The agents and tasks of these nodes have exited, but an
 // engine still executes their last requests, so it repeats until nothing new has appeared for a while.
 func sweepNetworks(ctx context.Context, engines []*client.Client, dir string) error {
 	lastFound := time.Now()
-	quiet := lateContainers
+	quiet := lateFirstNetwork
+	var slowestRemoval time.Duration
 	for {
 		var failed error
 		for _, engine := range engines {
@@ -41,7 +46,8 @@ func sweepNetworks(ctx context.Context, engines []*client.Client, dir string) er
 					failed = fmt.Errorf("remove network %s: %w", n.Name, err) // a late gateway may have joined it
 				}
 				lastFound = time.Now()
-				quiet = max(quiet, time.Since(began)) // an engine that removes networks slowly also creates them slowly
+				slowestRemoval = max(slowestRemoval, time.Since(began))
+				quiet = max(lateContainers, slowestRemoval) // an engine that removes networks slowly also creates them slowly
 			}
 		}
 
