@@ -1,6 +1,6 @@
 package main
 
-// weekly has the slow tests that CI leaves out in order to end within an hour on two cores, by group. The README's commands and each
+// weekly has the slow tests that CI leaves out in order to take about an hour on two cores, by group. The README's commands and each
 // promise about releases must keep a test in CI.
 var weekly = map[string][]string{
 	"docker": {
