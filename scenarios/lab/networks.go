@@ -19,8 +19,8 @@ import (
 // directory, which shows to which lab they belong.
 const labelFolder = "orch.network.folder"
 
-// lateFirstNetwork is how long a lab without networks waits for one. Its agents may have been killed while a busy engine was creating
-// their first, and no removal has shown how slow that engine is.
+// lateFirstNetwork is how long the cleanup waits if it has found no network. A busy engine may still be creating one for a killed
+// agent, and the cleanup has no removal from which to estimate how slow that engine is.
 const lateFirstNetwork = 4 * time.Second
 
 // sweepNetworks removes the networks of nodes below dir, with their gateways. The agents and tasks of these nodes have exited, but an

@@ -302,7 +302,7 @@ func (s *State) restartOldInstance(
 		return abandonOldInstance(key, attempt)
 	}
 
-	// Records that arrive out of order can name the instance again after this node has released its place.
+	// A late record can still name the old instance after this node has stopped it and accepted another job of the anti-affinity group.
 	if s.MustAvoidNode != nil && s.MustAvoidNode(key) {
 		return abandonOldInstance(key, attempt)
 	}
