@@ -123,9 +123,8 @@ func TestLimit(t *testing.T) {
 	if c, err := a.Dial(t.Context(), "another", b.main.ID(), "echo", 80); err != nil || says(c) != nil {
 		t.Errorf("another user: %v, want a connection", err)
 	}
-	if err := says(open[0]); err == nil {
-		t.Error("the oldest connection goes on, want that it has made room")
-	}
+	// The reset runs in its own goroutine, so it may come after the other user's connection.
+	testkit.Await(t, "the reset of the oldest connection", func() bool { return says(open[0]) != nil })
 	open = open[1:]
 	if c, err := b.dial(t, a); err != nil || says(c) != nil {
 		t.Errorf("in the other direction: %v", err)
