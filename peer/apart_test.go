@@ -241,6 +241,45 @@ func TestApartSeparatesRunningJobs(t *testing.T) {
 	}
 }
 
+// Jobs that join a group share their node until a replacement is ready. Meanwhile, the old instance is all that serves.
+func TestApartRestartsAnInstanceThatHasYetToMove(t *testing.T) {
+	for fault, inject := range map[string]func(engine *fake.Driver, id string) bool{
+		"crash":     func(engine *fake.Driver, id string) bool { return engine.Kill(id, 137) },
+		"unhealthy": func(engine *fake.Driver, id string) bool { return engine.SetHealth(id, runtime.Unhealthy, "no answer") },
+	} {
+		t.Run(fault, func(t *testing.T) {
+			peertest.Test(t, peertest.Options{Nodes: 2}, func(t *testing.T, c *peertest.Cluster) {
+				c.Play(func(spec runtime.Spec) fake.Behaviour {
+					if spec.Command[0] == "slow" {
+						return fake.Behaviour{HealthyAfter: time.Hour}
+					}
+					return fake.Behaviour{HealthyAfter: time.Second}
+				})
+				n, free := c.Nodes[0], c.Nodes[1]
+				b := peertest.Service("b", 1)
+				b.Update.Order = api.StartFirst
+				runOnly(c, n, inGroup("a", 1), b)
+				isHealthy := func(task api.Task) bool { return task.Health == string(runtime.Healthy) }
+				c.Within(time.Minute, "b is healthy", peertest.TaskIs(c.Nodes, "b.0", isHealthy))
+				old, err := n.Agent.Task(t.Context(), "b.0")
+				testkit.Must(t, err)
+
+				c.Did(free.Agent.ResumeNode(t.Context(), free.Name))
+				c.Settle(time.Minute, c.Nodes...)
+				b.Apart, b.Command = "g", []string{"slow"}
+				c.Put(n, b, api.WriteOptions{})
+				c.Within(time.Minute, "the replacement starts", peertest.Running(1, "b", free))
+
+				began := c.Now()
+				if !inject(n.Engine, old.ContainerID) {
+					t.Fatal("got no old instance, want it to serve")
+				}
+				c.Within(10*time.Second, "the restart", peertest.AllOf(c.StartsReach(began, 1), peertest.Running(1, "b", n)))
+			})
+		})
+	}
+}
+
 func TestApartEndsWithTheGroupAndTheProject(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 1}, func(t *testing.T, c *peertest.Cluster) {
 		n := c.Nodes[0]

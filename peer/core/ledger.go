@@ -2,6 +2,8 @@ package core
 
 import (
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
@@ -80,9 +82,12 @@ func (l *Ledger) Committed() (bidding.Ledger, int) {
 	return l.cache.ledger, l.cache.tasks
 }
 
-// hasTaskOf reports whether the last result of [Ledger.Committed] includes a task of the job.
-func (l *Ledger) hasTaskOf(job *record.Job) bool {
-	return l.cache.byJob[job.Spec.Name].tasks > 0
+// hasArrivedSince reports whether the last result of [Ledger.Committed] includes a task of the job, and none of the job's running
+// containers started before since.
+func (l *Ledger) hasArrivedSince(job *record.Job, since time.Time) bool {
+	name := job.Spec.Name
+	ranBefore := func(c action.Container) bool { return c.State == runtime.Running && c.StartedAt.Before(since) }
+	return l.cache.byJob[name].tasks > 0 && !slices.ContainsFunc(l.machine.byJob[name], ranBefore)
 }
 
 // countChanges brings the cache up to date.

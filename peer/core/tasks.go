@@ -126,10 +126,10 @@ func (t *Tasks) attachLookups(w *world.World, local *reconcile.State) {
 	local.PredecessorMayRun = func(assignment *record.Assignment) bool {
 		return t.replacedMayStillRun(w, assignment)
 	}
-	local.MustAvoidNode = func(key record.SlotKey) bool {
+	local.GroupArrivedSince = func(key record.SlotKey, since time.Time) bool {
 		job := t.index.Job(key.Job)
-		isGroupHere := slices.ContainsFunc(w.JobsApartFrom(&job.Spec), t.ledger.hasTaskOf)
-		return isGroupHere && !w.IsExemptFromApart(w.Self, job, key)
+		hasArrived := func(other *record.Job) bool { return t.ledger.hasArrivedSince(other, since) }
+		return slices.ContainsFunc(w.JobsApartFrom(&job.Spec), hasArrived) && !w.IsExemptFromApart(w.Self, job, key)
 	}
 	local.HasBusyConnections = func(id string) bool {
 		return t.cfg.HasBusyConnections != nil && t.cfg.HasBusyConnections(id)

@@ -34,6 +34,17 @@ func TestReconcileServes(t *testing.T) {
 		}
 		return e
 	}
+	besideGroup := func(wasStopped bool, arrival time.Duration) func(*localWorld) { // arrival counts from the copy's end
+		return func(w *localWorld) {
+			with(runtime.Exited, failed("other", known(w, false, 1)))(w)
+			endedAt := w.Now
+			w.Now = w.Now.Add(time.Second)
+			if wasStopped {
+				w.StopRequested = map[string]time.Time{"c2": endedAt}
+			}
+			w.GroupArrivedSince = func(_ record.SlotKey, since time.Time) bool { return endedAt.Add(arrival).After(since) }
+		}
+	}
 	runLocal(t, []localTest{
 		{"the record names no copy", with(runtime.Running, failed("other", nil)), []string{"serve web.0@3 by web.0@2"}},
 		{"the node's own record names no copy", with(runtime.Running, failed(me, nil)), []string{"serve web.0@3 by web.0@2"}},
@@ -65,11 +76,10 @@ func TestReconcileServes(t *testing.T) {
 			with(runtime.Exited, failed("other", known(w, false, 1)))(w)
 			w.Now = w.Now.Add(time.Second)
 		}, []string{"start web.0@2 (restarts 2)"}},
-		{"the node has taken another job of the group", func(w *localWorld) {
-			with(runtime.Exited, failed("other", known(w, false, 1)))(w)
-			w.Now = w.Now.Add(time.Second)
-			w.MustAvoidNode = func(record.SlotKey) bool { return true }
-		}, []string{"nothing serves web.0@3"}},
+		{"the node stopped the copy, and then took another job of the group",
+			besideGroup(true, time.Second), []string{"nothing serves web.0@3"}},
+		{"the node stopped the copy beside another job of the group", besideGroup(true, -time.Second), []string{"start web.0@2 (restarts 2)"}},
+		{"the copy crashed beside another job of the group", besideGroup(false, -time.Second), []string{"start web.0@2 (restarts 2)"}},
 		{"the pause is not over", func(w *localWorld) {
 			with(runtime.Exited, failed("other", known(w, false, 1)))(w)
 		}, nil},

@@ -303,7 +303,9 @@ func (s *State) restartOldInstance(
 	}
 
 	// A late record can still name the old instance after this node has stopped it and accepted another job of the anti-affinity group.
-	if s.MustAvoidNode != nil && s.MustAvoidNode(key) {
+	// An instance that shared the node with that job already is restarted, since nothing else serves the slot.
+	stoppedAt, wasStopped := s.StopRequested[old.ContainerID]
+	if wasStopped && s.GroupArrivedSince != nil && s.GroupArrivedSince(key, stoppedAt) {
 		return abandonOldInstance(key, attempt)
 	}
 
