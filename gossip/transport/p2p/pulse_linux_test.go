@@ -38,15 +38,20 @@ func TestPulseIsIdle(t *testing.T) {
 		t.Error("got an idle pulse after a write, want it to need a reading")
 	}
 	testkit.Await(t, "the byte is acknowledged", isIdleAfterReading)
+	_, err = io.CopyN(io.Discard, far, 1)
+	testkit.Must(t, err)
 
-	// The far end does not read, so the buffers fill up and the write times out.
-	testkit.Must(t, near.SetWriteDeadline(time.Now().Add(time.Second)))
+	// The far end reads only one byte, so the buffers fill up. A deadline that is set in advance could pass before the write begins.
+	go func() {
+		_, _ = io.CopyN(io.Discard, far, 1)
+		_ = near.SetWriteDeadline(time.Now())
+	}()
 	sent, _ := near.Write(make([]byte, 64<<20))
 	if isIdleAfterReading() {
 		t.Error("got an idle pulse with bytes in the send buffer, want a busy one")
 	}
 
-	_, err = io.CopyN(io.Discard, far, int64(sent))
+	_, err = io.CopyN(io.Discard, far, int64(sent)-1)
 	testkit.Must(t, err)
 	testkit.Await(t, "all bytes are acknowledged", isIdleAfterReading)
 }
