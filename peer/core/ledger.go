@@ -82,8 +82,8 @@ func (l *Ledger) Committed() (bidding.Ledger, int) {
 	return l.cache.ledger, l.cache.tasks
 }
 
-// hasArrivedSince reports whether the last result of [Ledger.Committed] includes a task of the job, and none of the job's running
-// containers started before since.
+// hasArrivedSince reports whether the job has a task on this node, but no running container that started before the given time. It
+// counts tasks as of the last call of [Ledger.Committed].
 func (l *Ledger) hasArrivedSince(job *record.Job, since time.Time) bool {
 	name := job.Spec.Name
 	ranBefore := func(c action.Container) bool { return c.State == runtime.Running && c.StartedAt.Before(since) }

@@ -57,7 +57,7 @@ type State struct {
 	MissingDisk func(record.SlotKey) string
 	// PredecessorMayRun reports whether an attempt has to wait, since the task that it replaces may still run. It may be nil.
 	PredecessorMayRun func(*record.Assignment) bool
-	// GroupArrivedSince reports whether another job of the slot's anti-affinity group has taken this node since a time. It may be nil.
+	// GroupArrivedSince reports whether another job of the slot's anti-affinity group came to this node after the given time. It may be nil.
 	GroupArrivedSince func(record.SlotKey, time.Time) bool
 	// StandsIn reports whether a task keeps running although its job was scaled down. It may be nil.
 	StandsIn func(*record.Job, record.SlotKey) bool

@@ -303,7 +303,7 @@ func (s *State) restartOldInstance(
 	}
 
 	// A late record can still name the old instance after this node has stopped it and accepted another job of the anti-affinity group.
-	// An instance that shared the node with that job already is restarted, since nothing else serves the slot.
+	// If the two were running here together, the instance is restarted, because nothing else serves the slot.
 	stoppedAt, wasStopped := s.StopRequested[old.ContainerID]
 	if wasStopped && s.GroupArrivedSince != nil && s.GroupArrivedSince(key, stoppedAt) {
 		return abandonOldInstance(key, attempt)
