@@ -5,23 +5,8 @@ import (
 	"strings"
 )
 
-// overrides has the risks for which a node refuses a write, each with the advice on how to accept it. The error has the code of the risk.
-var overrides = map[WarningCode]string{
-	WarnOtherData:      "to start without the latest data, use --without-data (in the API: accept=other_data)",
-	WarnProjectChanged: "to move the job, use orch update --project (in the API: accept=project_changed)",
-	WarnOtherOrigin:    "if the same project has moved, use orch deploy --take-over (in the API: accept=other_origin)",
-	WarnHiddenValue:    "if that is the real value, use accept=hidden_value in the API",
-
-	// A client can accept these too, but the task still does not start.
-	WarnDataBarred:  "",
-	WarnStepBlocked: "",
-}
-
-// IsRefusal reports whether a node refuses a write with this risk, unless [WriteOptions.Accept] lists it.
-func (c WarningCode) IsRefusal() bool {
-	_, found := overrides[c]
-	return found
-}
+// IsRefusal reports whether a node refuses a write with this risk, unless [WriteOptions.Accept] lists it. The error has the same code.
+func (c WarningCode) IsRefusal() bool { return codeTable[Code(c)].override != nil }
 
 // Risks is a list of warning codes, separated by commas.
 type Risks string
@@ -53,8 +38,9 @@ func (o WriteOptions) Refusal(risks []Warning) error {
 			continue
 		}
 
-		advice := slices.DeleteFunc([]string{risk.Hint, overrides[risk.Code]}, func(text string) bool { return text == "" })
-		return Errorf(Code(risk.Code), "%s. Nothing was changed", risk.Detail).WithHint("%s", strings.Join(advice, "; "))
+		code := Code(risk.Code)
+		advice := slices.DeleteFunc([]string{risk.Hint, codeTable[code].override.advice}, func(text string) bool { return text == "" })
+		return Errorf(code, "%s. Nothing was changed", risk.Detail).WithHint("%s", strings.Join(advice, "; "))
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 )
 
@@ -22,6 +23,11 @@ const codePageHead = `# %s
 // TestCodePages checks that the manual's lists of alerts and warnings match the constants of package api and their comments.
 func TestCodePages(t *testing.T) {
 	source := readSource(t, "..")
+	for _, code := range api.OverridableCodes() { // an accepted refusal becomes a warning
+		source.values["WarningCode"] = append(source.values["WarningCode"], string(code))
+		source.notes["WarningCode."+string(code)] = source.notes["Code."+string(code)]
+	}
+
 	for _, page := range []struct{ file, typeName, title, intro string }{
 		{"alerts.md", "AlertKind", "Alerts", "Each [alert](monitoring.md#alerts) has one of these kinds, a message and a suggested command."},
 		{"warnings.md", "WarningCode", "Warnings", "Each [warning about a write](api.md#warnings) has one of these codes."},

@@ -108,8 +108,8 @@
 //
 // # Dry runs
 //
-// [Preview] predicts how a change to a job would affect data, using the same gate and replication rules that apply afterwards. The node
-// rejects nothing because of a preview; that is up to the commands.
+// [Preview] predicts how a change to a job would affect data, using the same gate and replication rules that apply afterwards. Package
+// warnings turns its result into the warnings and refusals of a write.
 //
 // # Other clusters
 //

@@ -54,6 +54,13 @@ var checks = []func(Write) []api.Warning{
 	Write.secondWriters,
 }
 
+// MayRefuse reports whether a write that leaves data alone may still be refused, as far as the two specifications show. The old one is
+// zero for a new job.
+func MayRefuse(old, next api.Job) bool {
+	changesProject := old.Name != "" && old.Project() != next.Project()
+	return changesProject || len(HiddenValues(next)) > 0
+}
+
 // Check runs all checks, and returns the warnings or the refusal. Unlike the checks, it accepts a tombstone in w.Old.
 func (w Write) Check(options api.WriteOptions) ([]api.Warning, error) {
 	if w.Old != nil && w.Old.Removed {

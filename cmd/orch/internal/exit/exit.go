@@ -76,32 +76,11 @@ func Code(err error) int {
 	case errors.As(err, &status):
 		return int(status)
 	case errors.As(err, &refusal):
-		return refusalCode(refusal.Code)
+		return refusal.Code.Info().ExitCode
 	case errors.Is(err, presence.ErrWrongToken):
 		return Forbidden
 	case errors.Is(err, rest.ErrUnreachable), errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, rest.ErrOutcomeUnknown):
 		return Unreachable
-	}
-	return Error
-}
-
-func refusalCode(code api.Code) int {
-	switch code {
-	case api.BadRequest, api.UnknownField, api.BadQuery, api.Invalid, api.NotSupported, api.TooLarge, api.HiddenValue:
-		return Usage
-	case api.JobNotFound, api.TaskNotFound, api.NodeNotFound, api.VolumeNotFound, api.SecretNotFound,
-		api.TokenNotFound, api.ReceiverNotFound, api.AddressNotFound, api.DomainNotFound, api.ImageNotFound, api.AuctionExpired:
-		return NotFound
-	case api.JobExists, api.TokenExists, api.Stale, api.KeyReused, api.AmbiguousName, api.NodeAlive, api.OtherCluster, api.NotScalable,
-		api.NewerRelease, api.NotRunning, api.NotMovable, api.TableFull, api.SecretInUse, api.VolumeDiffers, api.PortTaken,
-		api.SecretExists, api.SecondWriter, api.VolumeExists, api.NoSpace,
-		api.DomainTaken, api.GuardLost, api.RelayInUse, api.NeedsIsolation,
-		api.OtherData, api.BarredData, api.StepBlocked, api.ProjectChanged, api.OtherOrigin:
-		return Refused
-	case api.NotReady, api.ClockOff, api.TooMany, api.TooFewNodes:
-		return Unreachable
-	case api.Unauthorized, api.Forbidden, api.WrongHost, api.WrongToken:
-		return Forbidden
 	}
 	return Error
 }
