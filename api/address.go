@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"net/netip"
 	"time"
 )
@@ -59,16 +58,4 @@ func (r AddressRequest) Validate() error {
 		bad.add("address", "must be a unicast address that is usable on a LAN")
 	}
 	return bad.invalid("the floating address is not valid")
-}
-
-// An AddressKeeper is a Service that manages floating addresses.
-type AddressKeeper interface {
-	// FloatingAddresses queries all live nodes and lists the floating addresses in ascending order.
-	FloatingAddresses(ctx context.Context) ([]FloatingAddress, error)
-	// AddAddress adds a floating address, and waits until one node holds it and all standby nodes receive that node's announcements. If
-	// this takes more than ten seconds, AddAddress undoes the change and fails with Invalid. If the address already exists, only the check
-	// is performed.
-	AddAddress(ctx context.Context, r AddressRequest) (FloatingAddress, error)
-	// RemoveAddress removes a floating address and returns its last state, or fails with AddressNotFound.
-	RemoveAddress(ctx context.Context, address string) (FloatingAddress, error)
 }

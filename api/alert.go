@@ -1,9 +1,6 @@
 package api
 
-import (
-	"context"
-	"time"
-)
+import "time"
 
 // AlertKind identifies the problem that an alert reports. Later releases may add kinds.
 type AlertKind string
@@ -120,14 +117,4 @@ type Alert struct {
 // Dismissal selects the alerts to dismiss.
 type Dismissal struct {
 	IDs []string `json:"ids,omitempty"` // if empty, selects all alerts about past updates and runs, but no data or node alerts
-}
-
-// An Alerter is a Service that reports alerts.
-type Alerter interface {
-	// Alerts lists the active alerts: node alerts first, then data alerts, then job alerts, with each group sorted by About. It fails with
-	// NotReady until the node knows the cluster state, so an empty list always means that there are no alerts.
-	Alerts(ctx context.Context) ([]Alert, error)
-	// DismissAlerts clears alerts about past events on all nodes, and returns the cleared alerts. It fails with Invalid, and dismisses
-	// nothing, if d names an alert that does not exist or is not dismissible.
-	DismissAlerts(ctx context.Context, d Dismissal) ([]Alert, error)
 }

@@ -2,42 +2,9 @@ package api
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"time"
 )
-
-// Membership is the part of [Service] that manages the cluster and its members, and inspects individual nodes.
-type Membership interface {
-	// Cluster describes the cluster as this node sees it.
-	Cluster(ctx context.Context) (Cluster, error)
-	// JoinCluster joins this node to the cluster that the token belongs to, and returns when the node is ready. If the node is already a
-	// member, it connects to the given peers. A standalone node that has never had a job leaves its own cluster first, and returns to it if
-	// the join fails. On any other node, JoinCluster fails with OtherCluster and changes nothing.
-	JoinCluster(ctx context.Context, j Joining) (Joined, error)
-	// Rotate replaces the cluster secret. The nodes in r.Without do not receive the new secret, and lose access to all other nodes. The
-	// remaining members must all store the new secret first; otherwise nothing changes. They switch to it when Rotate returns, and respond
-	// again after a few seconds. Tasks keep running. Rotate fails with Stale if there is a member that r does not list (see
-	// [Rotation.Stay]).
-	Rotate(ctx context.Context, r Rotation) (Rotated, error)
-	// Usage returns the current host CPU and memory usage of all live nodes, sorted by name. It omits nodes that do not respond within half
-	// a second.
-	Usage(ctx context.Context) ([]Usage, error)
-	// NodeContainers lists this cluster's containers and processes on one node, including exited ones, sorted by driver and ID.
-	NodeContainers(ctx context.Context, node string) ([]Container, error)
-	// NodeCompose lists the Docker Compose containers on one node that are running or that restart with the container engine, sorted by
-	// name.
-	NodeCompose(ctx context.Context, node string) ([]ComposeContainer, error)
-	// NodeDigest returns the digest of one node's copy of the cluster state. Nodes with equal digests have the same state.
-	NodeDigest(ctx context.Context, node string) (Digest, error)
-	// NodeView lists the nodes as the given node sees them. It is equivalent to calling Nodes on that node.
-	NodeView(ctx context.Context, node string) ([]Node, error)
-	// NodeAsides lists the jobs that one node has set aside (see [Aside]) and that have not been restored, oldest first.
-	NodeAsides(ctx context.Context, node string) ([]Aside, error)
-	// Restore recreates a job that a node has set aside, with the same specification. A stopped job is restored as stopped. Restore fails
-	// with JobExists if the name is in use, and with JobNotFound if the node has not set aside the job that r names.
-	Restore(ctx context.Context, node string, r Restoring, o WriteOptions) (Written, error)
-}
 
 // Cluster describes a cluster as one of its nodes sees it.
 type Cluster struct {

@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"time"
 )
@@ -76,15 +75,6 @@ func (j Job) validateCopies(bad *fieldErrors) {
 		bad.add("failover_after",
 			"must be at least 1m for a job with copies, because the old task must stop before failover")
 	}
-}
-
-// A VolumeVerifier verifies the copies of a volume against their stored checksums. Both a node's [Service] and the client in package rest
-// implement it.
-type VolumeVerifier interface {
-	// VerifyVolume verifies the copy of a named volume on the given node, or all copies if node is empty. Damaged data is fetched again
-	// from the primary. VerifyVolume reports progress through serial calls to the callback, and returns when all nodes have finished.
-	// Canceling ctx stops the verification. It fails with VolumeNotFound if there is no matching copy.
-	VerifyVolume(ctx context.Context, name, node string, each func(Verification) error) error
 }
 
 // VerificationState is the current phase or the result of verifying a volume copy.

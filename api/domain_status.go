@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"crypto/x509"
 	"net/netip"
 	"net/url"
@@ -135,19 +134,4 @@ func parseNetwork(text string) netip.Prefix {
 	}
 	network, _ := netip.ParsePrefix(text) // returns the zero Prefix on error
 	return network
-}
-
-// A DomainServer is a Service that serves domains.
-type DomainServer interface {
-	// Domains lists the domains of all jobs, sorted by name.
-	Domains(ctx context.Context) ([]DomainStatus, error)
-	// RenewDomain orders a new certificate for a domain immediately, without waiting for the result. It fails with DomainNotFound if no job
-	// uses the domain. It fails with Invalid if orch does not order the domain's certificates, or if the certificate authority's rate
-	// limits do not allow another order yet.
-	RenewDomain(ctx context.Context, name string) (DomainStatus, error)
-	// DomainSettings returns the settings of all domains.
-	DomainSettings(ctx context.Context) (DomainSettings, error)
-	// SetDomainSettings replaces the settings. Changing Authority replaces all certificates from the previous authority. Unless Force is
-	// set, the call fails with Invalid if clients may not trust the new certificates.
-	SetDomainSettings(ctx context.Context, s DomainSettings) (DomainSettings, error)
 }

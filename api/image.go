@@ -1,8 +1,6 @@
 package api
 
 import (
-	"context"
-	"io"
 	"regexp"
 	"strings"
 
@@ -24,22 +22,6 @@ var (
 
 // IsFilesImage reports whether name refers to an image that orch deploy builds from local files. The tag is a hash of the files.
 func IsFilesImage(name string) bool { return filesImage.MatchString(name) }
-
-// An ImageLoader accepts image uploads from clients that use a different container engine or have none. Both implementations of [Service]
-// implement it.
-type ImageLoader interface {
-	// LoadImage loads an image into the responding node's engine. The node removes the image once no job needs it. The archive must be the
-	// output of docker save for the ID or, if [IsFilesImage] is true for the name, a tar archive of the files. LoadImage fails with Invalid
-	// if the archive contains anything else. It does not close the archive.
-	LoadImage(ctx context.Context, load ImageLoad, archive io.Reader) error
-}
-
-// An ImageLayerCounter reports which layers a client can omit from an upload to an [ImageLoader]. Both implementations of [Service]
-// implement it.
-type ImageLayerCounter interface {
-	// CountImageLayers returns how many of an image's layers the responding node's engine already has, counting from the base layer.
-	CountImageLayers(ctx context.Context, image ImageLayers) (PresentLayers, error)
-}
 
 // ImageLayers lists the layers of an image.
 type ImageLayers struct {
@@ -160,14 +142,6 @@ func RegistryName(s string) string {
 		return "docker.io"
 	}
 	return s
-}
-
-// An ImageChecker checks whether the images of jobs are still available. Both implementations of [Service] implement it.
-type ImageChecker interface {
-	// MissingImages lists the images that jobs need but that are not available from any live node or registry, sorted by job. It ignores
-	// stopped jobs and batch jobs without a schedule. An image is omitted if any node fails to report whether it has the image.
-	// MissingImages fails with NotSupported on a node that does not run containers.
-	MissingImages(ctx context.Context) ([]MissingImage, error)
 }
 
 // MissingImage is an image that a job needs but that is not available from any live node or registry.

@@ -1,23 +1,6 @@
 package api
 
-import (
-	"context"
-	"time"
-)
-
-// An ImageLister lists the images on the nodes, and checks whether the images of jobs are up to date. Both implementations of [Service]
-// implement it. If a node does not respond, its methods list the node in Missing instead of failing.
-type ImageLister interface {
-	// ListImages queries the nodes for the images in their container engines.
-	ListImages(ctx context.Context) (ImageList, error)
-	// OutdatedImages reports for each job whether its tag still points to the image that it runs. It changes nothing. It skips stopped
-	// jobs, batch jobs without a schedule, and jobs that specify their image by digest or ID.
-	//
-	// If refresh is true, OutdatedImages queries the nodes and registries and waits for the results. Otherwise it returns cached results
-	// immediately, and can be called at any rate. The node then updates its cache in the background. It queries other nodes at most once a
-	// minute and a registry at most once an hour per image, or sooner if a job has changed.
-	OutdatedImages(ctx context.Context, refresh bool) (ImageReport, error)
-}
+import "time"
 
 // ImageList lists the images on the nodes.
 type ImageList struct {

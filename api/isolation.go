@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"slices"
 	"time"
 )
@@ -85,15 +84,4 @@ func (i Isolation) Validate() error {
 		return Errorf(Invalid, "the field isolated is required").WithHint(`send {"isolated":true} or {"isolated":false}`)
 	}
 	return nil
-}
-
-// NetworkServer is a Service that supports network isolation between jobs.
-type NetworkServer interface {
-	// Networks lists the networks, and which jobs are on them.
-	Networks(ctx context.Context) (NetworkList, error)
-	// IsolationReport queries all nodes for the traffic that isolation blocks, and for whether they can enforce it.
-	IsolationReport(ctx context.Context) (IsolationReport, error)
-	// SetIsolation enables or disables network isolation without restarting tasks. Enabling it fails with NotSupported if there are
-	// obstacles (see [IsolationReport.Obstacles]).
-	SetIsolation(ctx context.Context, i Isolation) (Isolation, error)
 }

@@ -23,13 +23,6 @@ func (s Status) Progress() string {
 	return fmt.Sprintf("%d complete, %d waiting", s.Complete, s.Waiting)
 }
 
-// ChangesOnlyPriority reports whether j and next have the same specification apart from Priority.
-// See also [Job.ChangesOnlyScheduling].
-func (j Job) ChangesOnlyPriority(next Job) bool {
-	next.Priority = j.Priority
-	return len(j.Differs(next)) == 0
-}
-
 // ChangesOnlyScheduling reports whether next differs from j, but runs the same work. Such a change does not repeat completed tasks.
 func (j Job) ChangesOnlyScheduling(next Job) bool {
 	return len(j.Differs(next)) > 0 && j.SameWork(next)

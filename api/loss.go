@@ -1,7 +1,5 @@
 package api
 
-import "context"
-
 // A NodeLoss predicts what would happen if one node failed now and nothing else changed.
 type NodeLoss struct {
 	Node       NodeID     `json:"node"`
@@ -51,13 +49,4 @@ type Overfill struct {
 	NodeName string `json:"node_name"`
 	Use      Bytes  `json:"use"`      // the memory that would be in use
 	Capacity Bytes  `json:"capacity"` // the node's memory capacity
-}
-
-// A LossForecaster predicts the effects of a node failure without changing anything. Both implementations of [Service] implement it.
-type LossForecaster interface {
-	// NodeLoss predicts what would happen if the node with the given name or ID failed now.
-	NodeLoss(ctx context.Context, node string) (NodeLoss, error)
-	// RiskyLosses lists the single-node failures that would leave a service without capacity or exceed another node's memory, sorted by
-	// node name.
-	RiskyLosses(ctx context.Context) ([]NodeLoss, error)
 }

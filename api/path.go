@@ -1,18 +1,9 @@
 package api
 
 import (
-	"context"
 	"path"
 	"strings"
 )
-
-// A PathPreparer lets remote clients inspect and create bind mount sources on a node. Both a node's [Service] and the client in package
-// rest implement it.
-type PathPreparer interface {
-	// PreparePath reports what exists at a path on a node. If the path is missing and r.Create is set, it creates a directory. It fails
-	// with Forbidden unless both the node and the token allow mounting the path.
-	PreparePath(ctx context.Context, r PathRequest) (NodePath, error)
-}
 
 // PathRequest identifies a path on a node.
 type PathRequest struct {

@@ -1,7 +1,5 @@
 package api
 
-import "context"
-
 // An AssumedTask is the result of an earlier dry run for one task. A later dry run counts it instead of the task's current reservation.
 type AssumedTask struct {
 	Task      string    `json:"task"`               // "web.3"
@@ -22,11 +20,4 @@ func (t AssumedTask) Validate() error {
 		return Errorf(Invalid, "task %s must have no negative resources, and at most %d ports", t.Task, MaxPorts)
 	}
 	return nil
-}
-
-// StepPlanner is the part of [Service] that plans one of several writes, such as those of a deploy.
-type StepPlanner interface {
-	// PlanAfter is a dry run of Put, like [Service.Plan], on the cluster as it would be with the assumed tasks. It follows a rolling
-	// update step by step, so it can take longer.
-	PlanAfter(ctx context.Context, job Job, assumed []AssumedTask, o WriteOptions) (Job, error)
 }

@@ -1,7 +1,5 @@
 package api
 
-import "context"
-
 // MoveState is the state of a task move during a rebalance. Future versions may add states.
 type MoveState string
 
@@ -40,15 +38,4 @@ func (o RebalanceOptions) Validate() error {
 		bad.add("max", "must be a number of moves, or 0 for no limit")
 	}
 	return bad.invalid("the request to rebalance is not valid")
-}
-
-// A Rebalancer moves tasks to nodes with a clearly better placement score, such as a node that has recovered. Both a node's [Service] and
-// the client in package rest implement it. Both methods fail with NewerRelease if a live node runs a version that does not support
-// rebalancing.
-type Rebalancer interface {
-	// PlanRebalance lists the moves that Rebalance would make, in order, followed by the tasks that cannot move.
-	PlanRebalance(ctx context.Context, o RebalanceOptions) ([]TaskMove, error)
-	// Rebalance performs the moves. It invokes the callback serially, at the start and end of every move. A failed move is not returned as
-	// an error. If ctx is canceled, moves in progress finish and no new ones start.
-	Rebalance(ctx context.Context, o RebalanceOptions, each func(TaskMove) error) error
 }

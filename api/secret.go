@@ -65,8 +65,8 @@ type SecretStore interface {
 	// Secret returns one secret, or SecretNotFound.
 	Secret(ctx context.Context, name string) (Secret, error)
 	// SetSecret creates or replaces a secret, which triggers a rolling update of the tasks that use it. Setting an unchanged value has no
-	// effect.
-	SetSecret(ctx context.Context, name string, value []byte) error
+	// effect. It fails with Invalid for an empty value.
+	SetSecret(ctx context.Context, name string, value []byte, o SecretOptions) (WrittenSecret, error)
 	// RemoveSecret removes a secret and returns what was removed. It fails with SecretInUse if a job
 	// uses the secret.
 	RemoveSecret(ctx context.Context, name string) (Secret, error)
@@ -181,15 +181,8 @@ type DeployedValue struct {
 // UnsentVersion is the placeholder version that a dry run returns for a value not stored in the cluster. A job's dry run accepts it.
 const UnsentVersion = "unsent"
 
-// ValueOptions holds the options for [ValueSender.SendValue].
+// ValueOptions holds the options for [Service.SendValue].
 type ValueOptions struct {
 	Project string
 	DryRun  bool // store nothing
-}
-
-// ValueSender is the part of [Service] that versions secret and config files together with their jobs.
-type ValueSender interface {
-	// SendValue stores a secret value for a project's jobs, creating the secret if needed. It does not modify any job. The value becomes
-	// the secret's current value once a job runs successfully with it.
-	SendValue(ctx context.Context, name string, value []byte, o ValueOptions) (DeployedValue, error)
 }

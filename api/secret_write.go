@@ -1,14 +1,6 @@
 package api
 
-import "context"
-
-// SecretWriter is the part of [Service] that stores a value that a user gives a secret.
-type SecretWriter interface {
-	// WriteSecret is like [SecretStore.SetSecret], but takes options and returns the secret. Both fail with Invalid for an empty value.
-	WriteSecret(ctx context.Context, name string, value []byte, o SecretOptions) (WrittenSecret, error)
-}
-
-// SecretOptions holds the options for [SecretWriter.WriteSecret].
+// SecretOptions holds the options for [SecretStore.SetSecret].
 type SecretOptions struct {
 	// CreateOnly makes the write fail with SecretExists if the secret has a different value, unless it is the certificate of a domain.
 	CreateOnly bool

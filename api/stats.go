@@ -1,16 +1,5 @@
 package api
 
-import "context"
-
-// A StatsReader is a Service that measures the resource usage of tasks. Both a node's [Service] and the client in package rest implement
-// it.
-type StatsReader interface {
-	// Stats queries the nodes for the current resource usage of running tasks. A node that has not been queried recently takes half a
-	// second to measure, and returns the same result if queried again within that time. Unreachable nodes are listed in Missing and do not
-	// cause an error. Stats fails with JobNotFound, TaskNotFound or NodeNotFound if f refers to something that does not exist.
-	Stats(ctx context.Context, f StatsFilter) (Stats, error)
-}
-
 // StatsFilter selects tasks. Empty fields match all tasks.
 type StatsFilter struct {
 	Names   []string // jobs, tasks ("web.3") and attempts ("web.3@2")

@@ -19,7 +19,7 @@ const (
 	AdminRole  Role = "admin"  // full access
 )
 
-// TokenPrefix is the prefix of every token created by a [TokenStore].
+// TokenPrefix is the prefix of every token created by [Service.CreateToken].
 const TokenPrefix = "orch-api-2-"
 
 // AllowProcess permits the process driver, whose tasks have all the privileges of the agent's user. It is valid in [Token.Allow] in
@@ -62,17 +62,6 @@ type TokenRequest struct {
 type NewToken struct {
 	Token
 	Value string `json:"value"` // the bearer token that clients send
-}
-
-// TokenStore manages the API tokens of a cluster. Nodes store only their hashes.
-type TokenStore interface {
-	// Tokens lists all tokens, including expired ones, sorted by name.
-	Tokens(ctx context.Context) ([]Token, error)
-	// CreateToken creates a token. It fails with TokenExists if an unexpired token has the same name.
-	CreateToken(ctx context.Context, r TokenRequest) (NewToken, error)
-	// RemoveToken revokes a token, or fails with TokenNotFound. Once the removal reaches a node, that node rejects the token and closes the
-	// streams opened with it.
-	RemoveToken(ctx context.Context, name string) (Token, error)
 }
 
 // ValidTokenName reports whether s is a valid token name. The rules are the same as for job names.

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"fmt"
 	"regexp"
 	"strings"
@@ -10,19 +9,6 @@ import (
 
 // The data of a removed volume stays on its node for a day, under a name that no live volume can have. To restore it, pass that name as
 // VolumeCreation.From.
-
-// DeletedVolumeKeeper is a Service whose nodes keep the data of removed volumes.
-type DeletedVolumeKeeper interface {
-	// DeletedVolumes lists the deleted data that the nodes keep, newest first.
-	DeletedVolumes(ctx context.Context) (DeletedVolumes, error)
-	// PlanVolumeDeletion predicts, for each node that has the volume, whether its data could be restored after a removal.
-	PlanVolumeDeletion(ctx context.Context, name string) ([]VolumeDeletion, error)
-	// PurgeVolume is like RemoveVolume, but keeps no data. It also accepts the name of a deleted volume.
-	PurgeVolume(ctx context.Context, name, node string) ([]VolumeCopy, error)
-	// CompleteVolumes is like Volumes, but waits for slow nodes. It fails with NodeUnreachable if a live node does not list its
-	// anonymous volumes.
-	CompleteVolumes(ctx context.Context) ([]VolumeCopy, error)
-}
 
 // DeletedVolumes is the deleted data that the nodes of a cluster keep.
 type DeletedVolumes struct {

@@ -115,7 +115,7 @@ func TestClusterQuarantinesEachKindOfRecord(t *testing.T) {
 		db := peertest.Database(1)
 		db.Volumes = append(db.Volumes, api.Volume{Type: "volume", Source: "logs", Target: "/logs"})
 		c.Put(away[0], db, api.WriteOptions{})
-		testkit.Must(t, away[0].Agent.SetSecret(t.Context(), "password", []byte("x")))
+		c.Did(away[0].Agent.SetSecret(t.Context(), "password", []byte("x"), api.SecretOptions{}))
 		for _, kind := range kinds {
 			c.Within(2*time.Minute, "the records are written", hasRecords(true, kind, away...))
 		}
@@ -125,7 +125,7 @@ func TestClusterQuarantinesEachKindOfRecord(t *testing.T) {
 		here.Start()
 		c.Pass(time.Minute)
 		for _, n := range away {
-			c.Did(here.Agent.RemoveNode(t.Context(), n.Name))
+			c.Did(here.Agent.RemoveNode(t.Context(), n.Name, api.NodeRemoval{}))
 		}
 		time.Sleep(2 * shortRetention) // Pass would note the tombstones, and fail when the members come back
 		c.Split(away)

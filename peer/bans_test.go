@@ -23,7 +23,7 @@ import (
 // removeNode has one node remove another, and reports whether the response says that this bans it.
 func removeNode(c *peertest.Cluster, asked, target *peertest.Node) (bans bool) {
 	c.T.Helper()
-	removed, err := asked.Agent.RemoveNode(c.T.Context(), target.Name)
+	removed, err := asked.Agent.RemoveNode(c.T.Context(), target.Name, api.NodeRemoval{})
 	testkit.Must(c.T, err)
 
 	i := slices.IndexFunc(removed.Warnings, func(w api.Warning) bool { return w.Code == api.WarnNotBanned })
@@ -117,7 +117,7 @@ func TestClusterRemovedNodeStaysOutForAWeek(t *testing.T) {
 		c.Settle(time.Minute, c.Rest(gone)...)
 		wantRemoval(c, asked, gone, true)
 		sleepAWeek(c, asked, gone)
-		testkit.Must(t, asked.Agent.SetSecret(ctx, "password", []byte("new")))
+		c.Did(asked.Agent.SetSecret(ctx, "password", []byte("new"), api.SecretOptions{}))
 		c.Pass(time.Second)
 
 		// Each start has seeds, as with --join in the unit.
@@ -128,7 +128,7 @@ func TestClusterRemovedNodeStaysOutForAWeek(t *testing.T) {
 			c.Holds("the node stays out", isOut(gone))
 			wantNoSecret(c, gone)
 			c.Settle(time.Second, c.Rest(gone)...)
-			c.Refused(api.NotReady, "was removed")(gone.Agent.RemoveNode(ctx, asked.Name))
+			c.Refused(api.NotReady, "was removed")(gone.Agent.RemoveNode(ctx, asked.Name, api.NodeRemoval{}))
 			gone.Stop()
 		}
 
@@ -279,7 +279,7 @@ func TestClusterBanHoldsAtMemberThatWasAway(t *testing.T) {
 		few, many := c.CutOff(2)
 		gone, away := few[0], few[1]
 		wantRemoval(c, many[0], gone, true)
-		testkit.Must(t, many[0].Agent.SetSecret(t.Context(), "password", []byte("new")))
+		c.Did(many[0].Agent.SetSecret(t.Context(), "password", []byte("new"), api.SecretOptions{}))
 
 		for _, n := range many {
 			c.Cut(gone, n)
@@ -302,7 +302,7 @@ func TestClusterRemovalsWithoutBan(t *testing.T) {
 		leave := func(n *peertest.Node) {
 			testkit.Must(t, n.Agent.Leave(t.Context(), false))
 			c.AwaitLeft(time.Minute, n)
-			c.Refused(api.NodeNotFound)(asked.Agent.RemoveNode(t.Context(), n.Name))
+			c.Refused(api.NodeNotFound)(asked.Agent.RemoveNode(t.Context(), n.Name, api.NodeRemoval{}))
 			if asked.Agent.State().IsBanned(n.ID) {
 				t.Errorf("%s is banned after it has left", n.Name)
 			}

@@ -39,7 +39,7 @@ func TestNoPasswordReachesTheLog(t *testing.T) {
 		testkit.Must(t, err)
 
 		c.Did(client.AddReceiver(t.Context(), api.ReceiverRequest{URL: "https://ann:MARK@hook.test/MARK?key=MARK"}))
-		testkit.Must(t, client.SetSecret(t.Context(), api.LoginPrefix+"registry.test", []byte(`{"username":"ann","password":"MARK"}`)))
+		c.Did(client.SetSecret(t.Context(), api.LoginPrefix+"registry.test", []byte(`{"username":"ann","password":"MARK"}`), api.SecretOptions{}))
 		deployFailures(t, c)
 		runMarkedCommands(t, c, client)
 		sendMarkedRequests(t, dial)

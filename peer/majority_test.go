@@ -145,7 +145,9 @@ func TestMajoritySecretsAndSettingsWin(t *testing.T) {
 	peertest.Short(t)
 	peertest.Test(t, peertest.Options{Nodes: 3}, func(t *testing.T, c *peertest.Cluster) {
 		ctx, minority, majority := t.Context(), c.Nodes[0].Agent, c.Nodes[1].Agent
-		set := func(a *peertest.Agent, name, value string) { c.Did(nil, a.SetSecret(ctx, name, []byte(value))) }
+		set := func(a *peertest.Agent, name, value string) {
+			c.Did(a.SetSecret(ctx, name, []byte(value), api.SecretOptions{}))
+		}
 		for _, name := range []string{"changed", "removed", "recreated"} {
 			set(majority, name, "first")
 		}

@@ -49,16 +49,7 @@ type Peer struct {
 	old        atomic.Pointer[Old] // set by Linger
 }
 
-// The server of the API looks for these.
-var (
-	_ api.VolumeVerifier = (*Peer)(nil)
-	_ api.DomainServer   = (*Peer)(nil)
-	_ api.RequestLogger  = (*Peer)(nil)
-	_ api.NetworkServer  = (*Peer)(nil)
-	_ api.ImageLister    = (*Peer)(nil)
-	_ consistency.Node   = (*Peer)(nil)
-	_ api.Rebalancer     = (*Peer)(nil)
-)
+var _ consistency.Node = (*Peer)(nil) // the server of the API looks for it
 
 // Open checks cfg, opens the table, binds the ports, and builds the parts of a node. The caller has to call Run, which
 // closes all that. The context must not end before Run returns.

@@ -120,11 +120,11 @@ func TestNewPriorityKeepsTheRun(t *testing.T) {
 		pay := batchOf("pay", "", 20)
 		pay.Restart.Policy = "no"
 		pay.Secrets = []api.SecretFile{{Secret: "key", Path: "/run/secrets/key"}}
-		testkit.Must(t, c.Nodes[0].Agent.SetSecret(t.Context(), "key", []byte("old")))
+		c.Did(c.Nodes[0].Agent.SetSecret(t.Context(), "key", []byte("old"), api.SecretOptions{}))
 		since := c.Now()
 		c.Submit(c.Nodes[0], pay)
 		c.Pass(15 * time.Second)
-		testkit.Must(t, c.Nodes[1].Agent.SetSecret(t.Context(), "key", []byte("new"))) // that alone starts no batch job over
+		c.Did(c.Nodes[1].Agent.SetSecret(t.Context(), "key", []byte("new"), api.SecretOptions{})) // that alone starts no batch job over
 
 		pay.Priority = 5
 		c.Put(c.Nodes[1], pay, api.WriteOptions{})

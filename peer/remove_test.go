@@ -71,7 +71,7 @@ func TestClusterDoesNotCallRemovedNode(t *testing.T) {
 			t.Fatal("nobody calls a dead member, so this test proves nothing")
 		}
 		off.Stop()
-		c.Did(asked.Agent.RemoveNode(t.Context(), dead.Name))
+		c.Did(asked.Agent.RemoveNode(t.Context(), dead.Name, api.NodeRemoval{}))
 		if got := during(2 * time.Minute); got != 0 {
 			t.Errorf("got %d calls after the removal, want 0", got)
 		}
@@ -124,7 +124,7 @@ func TestClusterJoinWithoutToken(t *testing.T) {
 		c.Crash(other)
 		c.Refused(api.JoinFailed, "cannot reach "+other.Address())(n.Agent.JoinCluster(ctx, joining))
 		c.Pass(time.Minute)
-		c.Did(n.Agent.RemoveNode(ctx, other.Name))
+		c.Did(n.Agent.RemoveNode(ctx, other.Name, api.NodeRemoval{}))
 		c.Refused(api.Invalid, "requires a token")(n.Agent.JoinCluster(ctx, joining))
 	})
 }
@@ -161,10 +161,10 @@ func TestClusterMachineInstalledAnew(t *testing.T) {
 			t.Errorf("the name stands for %s, %v, want the live node %s", got.ID, err, anew.ID)
 		}
 		c.Refused(api.AmbiguousName)(asked.Agent.Rotate(ctx, api.Rotation{Without: []string{"n2"}}))
-		if got, err := asked.Agent.RemoveNode(ctx, "n2"); err != nil || got.ID != old.ID {
+		if got, err := asked.Agent.RemoveNode(ctx, "n2", api.NodeRemoval{}); err != nil || got.ID != old.ID {
 			t.Fatalf("removed %s, %v, want the dead node %s", got.ID, err, old.ID)
 		}
-		c.Refused(api.NodeAlive)(asked.Agent.RemoveNode(ctx, "n2"))
+		c.Refused(api.NodeAlive)(asked.Agent.RemoveNode(ctx, "n2", api.NodeRemoval{}))
 		says("pg.0", "has left the cluster; a new node is now named n2")
 		says("site.0", "orch deploy")
 

@@ -76,7 +76,7 @@ func failAsNamed(spec runtime.Spec) fake.Behaviour {
 func deployFailures(t *testing.T, c *peertest.Cluster) (names []string) {
 	ctx, node := t.Context(), c.Nodes[0]
 	c.Play(failAsNamed)
-	testkit.Must(t, node.Agent.SetSecret(ctx, "blog_key", []byte(markSecret)))
+	c.Did(node.Agent.SetSecret(ctx, "blog_key", []byte(markSecret), api.SecretOptions{}))
 
 	jobs := map[string]api.Job{}
 	begin := api.ReleaseBegin{Deploy: "K7QW2M4X"}

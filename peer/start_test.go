@@ -114,12 +114,12 @@ func TestClusterRestartOfATask(t *testing.T) {
 		asked := c.Rest(owner)[0]
 		read, end := c.FollowLogs(t.Context(), asked, api.LogOptions{Tail: 0}, "web.1")
 		begun := c.Now()
-		task, err := asked.Agent.RestartTask(t.Context(), "web.1")
+		task, err := asked.Agent.RestartTask(t.Context(), "web.1", api.TaskRestart{})
 		if err != nil || task.Attempt != "web.1@1" || task.State != api.Starting || task.Restarts != 1 ||
 			task.Reason != "restarted in place: on request" {
 			t.Fatalf("restarting web.1: %+v, %v", task, err)
 		}
-		c.Refused(api.NotRunning)(asked.Agent.RestartTask(t.Context(), "web.1@1"))
+		c.Refused(api.NotRunning)(asked.Agent.RestartTask(t.Context(), "web.1@1", api.TaskRestart{}))
 		c.Within(20*time.Second, "the task runs again", peertest.TaskIs([]*peertest.Node{asked}, "web.1", func(task api.Task) bool {
 			return task.State == api.Running && task.Restarts == 1 && task.Epoch == 1 && task.StartedAt.After(begun)
 		}))
@@ -132,10 +132,10 @@ func TestClusterRestartOfATask(t *testing.T) {
 		c.Settle(10*time.Second, c.Nodes...)
 		c.NoStarts(time.Minute, "after the restart")
 
-		c.Refused(api.TaskNotFound)(asked.Agent.RestartTask(t.Context(), "web.7"))
+		c.Refused(api.TaskNotFound)(asked.Agent.RestartTask(t.Context(), "web.7", api.TaskRestart{}))
 		c.StopJob(asked, "web")
 		c.Within(20*time.Second, "all tasks have stopped", peertest.Running(0, "web", c.Nodes...))
-		c.Refused(api.NotRunning)(asked.Agent.RestartTask(t.Context(), "web.1"))
+		c.Refused(api.NotRunning)(asked.Agent.RestartTask(t.Context(), "web.1", api.TaskRestart{}))
 		select {
 		case err := <-end:
 			if got := strings.Join(strings.Fields(read()), " "); err != nil && !errors.Is(err, t.Context().Err()) || got != "one two" {

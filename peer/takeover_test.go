@@ -228,7 +228,7 @@ func TestClusterVanishedMajorityAwaitsRemoval(t *testing.T) {
 		// One of the two remaining members is half.
 		removed := c.Now()
 		for _, n := range others {
-			c.Did(last.Agent.RemoveNode(t.Context(), n.Name))
+			c.Did(last.Agent.RemoveNode(t.Context(), n.Name, api.NodeRemoval{}))
 		}
 		c.Pass(5 * time.Second)
 		if got := startsOn(c, onLast, removed, "worker", "report"); len(got) != 2 {

@@ -8,10 +8,7 @@ import (
 )
 
 // shopWithDomains is a shop whose node serves domains.
-type shopWithDomains struct {
-	*shop
-	api.DomainServer
-}
+type shopWithDomains struct{ *shop }
 
 func (shopWithDomains) Domains(context.Context) ([]api.DomainStatus, error) {
 	return []api.DomainStatus{

@@ -93,7 +93,7 @@ func TestAWriteToANodeIsSentOnce(t *testing.T) {
 	f := newFake()
 	c := dial(t, "", answering(t, ""), serve(t, f, nil).URL)
 	for what, write := range map[string]func() error{
-		"forget": func() error { _, err := c.RemoveNode(t.Context(), "n2"); return err },
+		"forget": func() error { _, err := c.RemoveNode(t.Context(), "n2", api.NodeRemoval{}); return err },
 		"drain":  func() error { _, err := c.DrainNode(t.Context(), "n2", api.Draining{}); return err },
 		"cordon": func() error { _, err := c.CordonNode(t.Context(), "n2"); return err },
 		"label":  func() error { _, err := c.LabelNode(t.Context(), "n2", api.LabelChange{}); return err },

@@ -112,7 +112,7 @@ func calls(ctx context.Context, svc api.Service) []call {
 			func() (any, error) { return svc.Tasks(ctx, api.TaskFilter{}) }},
 		{"task web.0", oneTask(), func() (any, error) { return svc.Task(ctx, "web.0") }},
 		{"task web.0@2", oneTask(), func() (any, error) { return svc.Task(ctx, "web.0@2") }},
-		{"restarttask web.0@2", oneTask(), func() (any, error) { return svc.RestartTask(ctx, "web.0@2") }},
+		{"restarttask web.0@2", oneTask(), func() (any, error) { return svc.RestartTask(ctx, "web.0@2", api.TaskRestart{}) }},
 		{`movetask web.0 {"node":"n2"}`, oneTask(), func() (any, error) { return svc.MoveTask(ctx, "web.0", api.Moving{Node: "n2"}) }},
 		{`movetask web.0 {"node":"","without_data":true}`, oneTask(), func() (any, error) {
 			return svc.MoveTask(ctx, "web.0", api.Moving{WithoutData: true})
@@ -132,8 +132,8 @@ func calls(ctx context.Context, svc api.Service) []call {
 		{"removevolume pgdata n 2", []api.VolumeCopy{oneVolume()}, func() (any, error) { return svc.RemoveVolume(ctx, "pgdata", "n 2") }},
 		{"nodes", []api.Node{oneNode()}, func() (any, error) { return svc.Nodes(ctx) }},
 		{"node n1", oneNode(), func() (any, error) { return svc.Node(ctx, "n1") }},
-		{"removenode n2", oneNode(), func() (any, error) { return svc.RemoveNode(ctx, "n2") }},
-		{"removenode n2 force", oneNode(), func() (any, error) { return svc.RemoveNodeWith(ctx, "n2", api.NodeRemoval{Force: true}) }},
+		{"removenode n2", oneNode(), func() (any, error) { return svc.RemoveNode(ctx, "n2", api.NodeRemoval{}) }},
+		{"removenode n2 force", oneNode(), func() (any, error) { return svc.RemoveNode(ctx, "n2", api.NodeRemoval{Force: true}) }},
 		{"drainnode n1 {}", oneNode(), func() (any, error) { return svc.DrainNode(ctx, "n1", api.Draining{}) }},
 		{`drainnode n1 {"timeout":"1h0m0s"}`, oneNode(), func() (any, error) {
 			return svc.DrainNode(ctx, "n1", api.Draining{Timeout: &hour})
@@ -164,14 +164,14 @@ func calls(ctx context.Context, svc api.Service) []call {
 		{"nodeasides n 2", []api.Aside{oneAside()}, func() (any, error) { return svc.NodeAsides(ctx, "n 2") }},
 		{"secrets", []api.Secret{oneSecret()}, func() (any, error) { return svc.Secrets(ctx) }},
 		{"secret login@127.0.0.1:5000", oneSecret(), func() (any, error) { return svc.Secret(ctx, "login@127.0.0.1:5000") }},
-		{"setsecret db-password 512000", nil, func() (any, error) {
-			return nil, svc.SetSecret(ctx, "db-password", make([]byte, api.MaxSecretSize))
+		{"setsecret db-password 512000", api.WrittenSecret{Secret: oneSecret()}, func() (any, error) {
+			return svc.SetSecret(ctx, "db-password", make([]byte, api.MaxSecretSize), api.SecretOptions{})
 		}},
-		{"setsecret login@127.0.0.1:5000 2", nil, func() (any, error) {
-			return nil, svc.SetSecret(ctx, "login@127.0.0.1:5000", []byte{0, 255})
+		{"setsecret login@127.0.0.1:5000 2", api.WrittenSecret{Secret: oneSecret()}, func() (any, error) {
+			return svc.SetSecret(ctx, "login@127.0.0.1:5000", []byte{0, 255}, api.SecretOptions{})
 		}},
 		{"createsecret pin 1", api.WrittenSecret{Secret: oneSecret()}, func() (any, error) {
-			return svc.WriteSecret(ctx, "pin", []byte("7"), api.SecretOptions{CreateOnly: true})
+			return svc.SetSecret(ctx, "pin", []byte("7"), api.SecretOptions{CreateOnly: true})
 		}},
 		{"removesecret db-password", oneSecret(), func() (any, error) { return svc.RemoveSecret(ctx, "db-password") }},
 		{"tokens", []api.Token{oneToken()}, func() (any, error) { return svc.Tokens(ctx) }},

@@ -36,11 +36,11 @@ func (f *fake) OutdatedImages(_ context.Context, refresh bool) (api.ImageReport,
 
 func TestContractImages(t *testing.T) {
 	both(t, func(t *testing.T, f *fake, svc api.Service) {
-		list, err := svc.(api.ImageLister).ListImages(t.Context())
+		list, err := svc.ListImages(t.Context())
 		equal(t, "images", list, oneImageList())
 		equal(t, "error", err, nil)
 		for _, refresh := range []bool{false, true} {
-			report, err := svc.(api.ImageLister).OutdatedImages(t.Context(), refresh)
+			report, err := svc.OutdatedImages(t.Context(), refresh)
 			equal(t, "report", report, oneImageReport())
 			equal(t, "error", err, nil)
 			f.mu.Lock()

@@ -49,7 +49,7 @@ const outdatedDirectory = `db.0 would start with the data in /srv/"été"`
 type outdatedData struct{ *fake }
 
 func (outdatedData) Submit(_ context.Context, job api.Job, _ api.WriteOptions) (api.Written, error) {
-	return api.Written{Job: job, Disks: 1, Wanted: 3, DataWarning: outdatedDirectory}, nil
+	return api.Written{Job: job, Disks: 1, Wanted: 3, Warnings: []api.Warning{{Code: api.WarnOtherData, Detail: outdatedDirectory}}}, nil
 }
 
 func TestDataWarningReachesTheClient(t *testing.T) {
@@ -57,5 +57,5 @@ func TestDataWarningReachesTheClient(t *testing.T) {
 	job.Name, job.Image = "db", "postgres"
 	written, err := dial(t, "", serve(t, outdatedData{newFake()}, nil).URL).Submit(t.Context(), job, api.WriteOptions{})
 	testkit.Must(t, err)
-	equal(t, "the warning", written.DataWarning, outdatedDirectory)
+	equal(t, "the warnings", written.Warnings, []api.Warning{{Code: api.WarnOtherData, Detail: outdatedDirectory}})
 }

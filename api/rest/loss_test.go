@@ -29,11 +29,10 @@ func (f *fake) RiskyLosses(context.Context) ([]api.NodeLoss, error) {
 
 func TestContractLoss(t *testing.T) {
 	both(t, func(t *testing.T, _ *fake, svc api.Service) {
-		forecaster := svc.(api.LossForecaster)
-		one, err := forecaster.NodeLoss(t.Context(), "n1")
+		one, err := svc.NodeLoss(t.Context(), "n1")
 		equal(t, "loss", one, oneLoss())
 		equal(t, "error of the loss", err, nil)
-		all, err := forecaster.RiskyLosses(t.Context())
+		all, err := svc.RiskyLosses(t.Context())
 		equal(t, "risky losses", all, []api.NodeLoss{oneLoss()})
 		equal(t, "error of the risky losses", err, nil)
 	})

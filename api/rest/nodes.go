@@ -132,7 +132,7 @@ func (s *Server) removeNode(w http.ResponseWriter, r *http.Request) (api.Node, e
 	if err := readNoBody(w, r); err != nil {
 		return api.Node{}, err
 	}
-	return s.cfg.Service.RemoveNodeWith(r.Context(), pathName(r), api.NodeRemoval{Force: force})
+	return s.cfg.Service.RemoveNode(r.Context(), pathName(r), api.NodeRemoval{Force: force})
 }
 
 // Nodes implements api.Service.
@@ -146,12 +146,7 @@ func (c *Client) Node(ctx context.Context, id string) (api.Node, error) {
 }
 
 // RemoveNode implements api.Service.
-func (c *Client) RemoveNode(ctx context.Context, id string) (api.Node, error) {
-	return c.RemoveNodeWith(ctx, id, api.NodeRemoval{})
-}
-
-// RemoveNodeWith implements api.Service.
-func (c *Client) RemoveNodeWith(ctx context.Context, id string, o api.NodeRemoval) (api.Node, error) {
+func (c *Client) RemoveNode(ctx context.Context, id string, o api.NodeRemoval) (api.Node, error) {
 	return forgetNode.call(ctx, c, request{name: id, query: parameters(forceRemovalParam.name, trueOrEmpty(o.Force))})
 }
 

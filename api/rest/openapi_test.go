@@ -406,7 +406,7 @@ func headers() object {
 		"Orch-View":        "how much of the cluster that node sees, and its protocol version: alive=2, known=3, synced, isolated, protocol=4",
 		"Retry-After":      "how many seconds to wait before trying again",
 		"WWW-Authenticate": "Bearer",
-		"Warning":          "199: how many nodes have the write on disk so far; 299: a task will not get its newest data",
+		"Warning":          "199: how many nodes have the write on disk so far",
 
 		"Orch-Request-Warning": "one Warning as JSON, repeated for as many as fit in 2500 bytes. " +
 			"A rollback sends it as a trailer",

@@ -14,7 +14,7 @@ func (f *fake) PreparePath(_ context.Context, r api.PathRequest) (api.NodePath, 
 
 func TestContractPaths(t *testing.T) {
 	both(t, func(t *testing.T, f *fake, svc api.Service) {
-		got, err := svc.(api.PathPreparer).PreparePath(t.Context(), api.PathRequest{Node: "n2", Path: "/srv/a b", Create: true})
+		got, err := svc.PreparePath(t.Context(), api.PathRequest{Node: "n2", Path: "/srv/a b", Create: true})
 		equal(t, "answer", got, api.NodePath{Found: api.PathEmpty})
 		equal(t, "error", err, nil)
 		f.mu.Lock()

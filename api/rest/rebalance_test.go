@@ -38,13 +38,12 @@ func (f *fake) Rebalance(_ context.Context, o api.RebalanceOptions, each func(ap
 
 func TestContractRebalance(t *testing.T) {
 	both(t, func(t *testing.T, f *fake, svc api.Service) {
-		rebalancer := svc.(api.Rebalancer)
-		got, err := rebalancer.PlanRebalance(t.Context(), api.RebalanceOptions{})
+		got, err := svc.PlanRebalance(t.Context(), api.RebalanceOptions{})
 		equal(t, "plan", got, []api.TaskMove{oneMove(api.MovePlanned)})
 		equal(t, "error of the plan", err, nil)
 		run := func(limit int) error {
 			got = nil
-			return rebalancer.Rebalance(t.Context(), api.RebalanceOptions{Max: limit}, func(m api.TaskMove) error {
+			return svc.Rebalance(t.Context(), api.RebalanceOptions{Max: limit}, func(m api.TaskMove) error {
 				got = append(got, m)
 				return nil
 			})

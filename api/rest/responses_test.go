@@ -52,7 +52,7 @@ func (f *fake) Task(_ context.Context, id string) (api.Task, error) {
 	return reply(f, oneTask(), "task ", id)
 }
 
-func (f *fake) RestartTask(_ context.Context, id string) (api.Task, error) {
+func (f *fake) RestartTask(_ context.Context, id string, _ api.TaskRestart) (api.Task, error) {
 	return reply(f, oneTask(), "restarttask ", id)
 }
 
@@ -110,15 +110,11 @@ func (f *fake) Node(_ context.Context, id string) (api.Node, error) {
 	return reply(f, oneNode(), "node ", id)
 }
 
-func (f *fake) RemoveNode(_ context.Context, id string) (api.Node, error) {
-	return reply(f, oneNode(), "removenode ", id)
-}
-
-func (f *fake) RemoveNodeWith(ctx context.Context, id string, o api.NodeRemoval) (api.Node, error) {
+func (f *fake) RemoveNode(_ context.Context, id string, o api.NodeRemoval) (api.Node, error) {
 	if o.Force {
 		id += " force"
 	}
-	return f.RemoveNode(ctx, id)
+	return reply(f, oneNode(), "removenode ", id)
 }
 
 func (f *fake) DrainNode(_ context.Context, id string, d api.Draining) (api.Node, error) {
@@ -192,11 +188,7 @@ func (f *fake) Secret(_ context.Context, name string) (api.Secret, error) {
 	return reply(f, oneSecret(), "secret ", name)
 }
 
-func (f *fake) SetSecret(_ context.Context, name string, value []byte) error {
-	return f.call("setsecret ", name, " ", len(value))
-}
-
-func (f *fake) WriteSecret(_ context.Context, name string, value []byte, o api.SecretOptions) (api.WrittenSecret, error) {
+func (f *fake) SetSecret(_ context.Context, name string, value []byte, o api.SecretOptions) (api.WrittenSecret, error) {
 	if o.CreateOnly {
 		return reply(f, api.WrittenSecret{Secret: oneSecret()}, "createsecret ", name, " ", len(value))
 	}

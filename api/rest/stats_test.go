@@ -40,7 +40,7 @@ func (f *fake) NodeMetrics(context.Context, string) ([]byte, error) {
 func TestContractStats(t *testing.T) {
 	both(t, func(t *testing.T, f *fake, svc api.Service) {
 		for _, which := range []api.StatsFilter{{}, {Names: []string{"web", "db.0@2"}, Project: "shop", Node: "n 1&"}} {
-			got, err := svc.(api.StatsReader).Stats(t.Context(), which)
+			got, err := svc.Stats(t.Context(), which)
 			equal(t, "stats", got, oneStats())
 			equal(t, "error", err, nil)
 			f.mu.Lock()

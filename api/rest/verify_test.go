@@ -31,15 +31,14 @@ func (f *fake) VerifyVolume(_ context.Context, name, node string, each func(api.
 
 func TestContractVerifyVolume(t *testing.T) {
 	both(t, func(t *testing.T, f *fake, svc api.Service) {
-		verifier := svc.(api.VolumeVerifier)
 		var got []api.Verification
-		err := verifier.VerifyVolume(t.Context(), "pgdata", "n 2", func(v api.Verification) error {
+		err := svc.VerifyVolume(t.Context(), "pgdata", "n 2", func(v api.Verification) error {
 			got = append(got, v)
 			return nil
 		})
 		equal(t, "reports", got, verified())
 		equal(t, "error", err, nil)
 		equal(t, "asked", f.called(), []string{"verifyvolume pgdata n 2"})
-		equal(t, "without copies", api.CodeOf(verifier.VerifyVolume(t.Context(), "none", "", nil)), api.VolumeNotFound)
+		equal(t, "without copies", api.CodeOf(svc.VerifyVolume(t.Context(), "none", "", nil)), api.VolumeNotFound)
 	})
 }

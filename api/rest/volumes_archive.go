@@ -73,7 +73,7 @@ func (s *Server) importVolume(w http.ResponseWriter, r *http.Request) ([]api.Vol
 	return s.cfg.Service.ImportVolume(ctx, api.VolumeImport{Name: pathName(r), Replace: replace}, r.Body)
 }
 
-// ExportVolume implements api.VolumeArchiver.
+// ExportVolume implements api.Service.
 func (c *Client) ExportVolume(ctx context.Context, export api.VolumeExport, archive io.Writer) error {
 	res, err := exportVolume.send(ctx, c, request{name: export.Name, query: parameters(snapshotParam.name, timeOrEmpty(export.At))})
 	if err != nil {
@@ -87,7 +87,7 @@ func (c *Client) ExportVolume(ctx context.Context, export api.VolumeExport, arch
 	return nil
 }
 
-// ImportVolume implements api.VolumeArchiver.
+// ImportVolume implements api.Service.
 func (c *Client) ImportVolume(ctx context.Context, load api.VolumeImport, archive io.Reader) ([]api.VolumeCopy, error) {
 	query := parameters(replaceParam.name, trueOrEmpty(load.Replace))
 	return importVolume.call(ctx, c, request{name: load.Name, query: query, archive: archive})

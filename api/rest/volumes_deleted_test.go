@@ -25,7 +25,7 @@ func (f *fake) PurgeVolume(_ context.Context, name, node string) ([]api.VolumeCo
 
 func TestContractPurgeVolume(t *testing.T) {
 	both(t, func(t *testing.T, f *fake, svc api.Service) {
-		got, err := svc.(api.DeletedVolumeKeeper).PurgeVolume(t.Context(), "pgdata@3f9a2c1b", "n 2")
+		got, err := svc.PurgeVolume(t.Context(), "pgdata@3f9a2c1b", "n 2")
 		equal(t, "purged", got, []api.VolumeCopy{oneVolume()})
 		equal(t, "error", err, nil)
 		equal(t, "asked", f.called(), []string{"purgevolume pgdata@3f9a2c1b n 2"})

@@ -37,7 +37,7 @@ const (
 	removed               // the address is deleted, and nobody is asked to take it
 )
 
-// A Keeper is the part of a node that holds floating addresses. It implements [api.AddressKeeper].
+// A Keeper is the part of a node that holds floating addresses. It implements their methods of [api.Service].
 type Keeper struct {
 	state       *state.State
 	closedPorts func() int

@@ -11,7 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime"
 )
 
-// Load gives the engine an image that a client sends, see api.ImageLoader. The image is removed once no job needs it.
+// Load gives the engine an image that a client sends, see api.Service. The image is removed once no job needs it.
 func (i *Images) Load(ctx context.Context, load api.ImageLoad, archive io.Reader) error {
 	file, err := identity.CreateSpool(i.cfg.Dir, "the image")
 	if err != nil {

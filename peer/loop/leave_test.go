@@ -94,7 +94,7 @@ func TestClusterFreeze(t *testing.T) {
 		c.Crash(owner)
 		c.NoStarts(2*time.Minute, "while a machine is dead")
 		asked := c.Rest(owner)[0]
-		c.Did(asked.Agent.RemoveNode(t.Context(), owner.Name))
+		c.Did(asked.Agent.RemoveNode(t.Context(), owner.Name, api.NodeRemoval{}))
 		took := c.Within(time.Minute, "the lost tasks run elsewhere", peertest.Running(5, "web", c.Rest(owner)...))
 		t.Logf("the tasks run %v after the node was removed", took)
 		owner.Join(asked)
@@ -131,7 +131,7 @@ func TestClusterRemovedNodeLeavesNoTasks(t *testing.T) {
 			})
 		}
 		listed(true) // the node may return, and still run it
-		c.Did(asked.Agent.RemoveNode(ctx, owner.Name))
+		c.Did(asked.Agent.RemoveNode(ctx, owner.Name, api.NodeRemoval{}))
 		listed(false)
 	})
 }

@@ -75,7 +75,7 @@ func TestCompletedWorkOutlivesItsNode(t *testing.T) {
 				c.NoStarts(5*time.Minute, "after the node has rebooted")
 				c.Kill(owner)
 				c.Pass(time.Minute)
-				c.Did(other.Agent.RemoveNode(t.Context(), owner.Name))
+				c.Did(other.Agent.RemoveNode(t.Context(), owner.Name, api.NodeRemoval{}))
 				c.NoStarts(10*time.Minute, "after the node was removed")
 
 				if spec.Type == api.BatchJob {

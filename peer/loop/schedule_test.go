@@ -161,7 +161,7 @@ func TestClusterScheduleOnceWithoutMajority(t *testing.T) {
 			!strings.Contains(j.Status.Reason, "only node "+taker.Name+" can start the next run") {
 			t.Errorf("the job is %+v, %v", j.Status, err)
 		}
-		c.Did(ask.RemoveNode(t.Context(), taker.Name))
+		c.Did(ask.RemoveNode(t.Context(), taker.Name, api.NodeRemoval{}))
 		begun := c.Now()
 		c.Pass(5 * time.Minute)
 		if got := c.Starts(begun); len(got) < 3 || len(got) > 6 {

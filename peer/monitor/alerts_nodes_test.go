@@ -161,7 +161,7 @@ func TestClusterAlertOfLowDiskLasts(t *testing.T) {
 		c.Within(10*time.Second, "all name the disk", listOnly(c.Nodes, "disk_low"))
 		c.Crash(low)
 		c.Within(time.Minute, "the node is away too", listOnly(rest, "disk_low", "node_away"))
-		c.Did(rest[0].Agent.RemoveNode(t.Context(), low.Name))
+		c.Did(rest[0].Agent.RemoveNode(t.Context(), low.Name, api.NodeRemoval{}))
 		c.Within(10*time.Second, "all is well", listOnly(rest))
 	})
 }
@@ -291,7 +291,7 @@ func TestClusterAlertOfJobsSetAside(t *testing.T) {
 		c.Crash(away)
 		c.Within(time.Minute, "the node is away", listOnly(c.Live(), "node_away"))
 		c.RemoveJob(asked, "old")
-		c.Did(asked.Agent.RemoveNode(t.Context(), away.Name))
+		c.Did(asked.Agent.RemoveNode(t.Context(), away.Name, api.NodeRemoval{}))
 		time.Sleep(c.Retention + 2*time.Minute)
 		away.Join(asked)
 		c.Within(2*time.Minute, "all name the job", listOnly(c.Nodes, "jobs_set_aside node n2: node n2 was down for a long time "+

@@ -13,9 +13,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 )
 
-var _ api.Alerter = (*Monitor)(nil) // the server of the API looks for it
-
-// DismissAlerts ends alerts about past events, see api.Alerter. A token with the role deploy ends only those about its own jobs.
+// DismissAlerts ends alerts about past events, see api.Service. A token with the role deploy ends only those about its own jobs.
 func (m *Monitor) DismissAlerts(ctx context.Context, d api.Dismissal) ([]api.Alert, error) {
 	if err := m.state.Ready(); err != nil {
 		return nil, err

@@ -172,12 +172,12 @@ func TestClusterEventsNameTokens(t *testing.T) {
 		ctx := api.WithCaller(t.Context(), api.Token{Name: "boss", Role: api.AdminRole})
 		a := c.Nodes[0].Agent
 		c.Did(a.LabelNode(ctx, "n1", api.LabelChange{"zone": new("eu")}))
-		testkit.Must(t, a.SetSecret(ctx, "pin", []byte("hunter2")))
+		c.Did(a.SetSecret(ctx, "pin", []byte("hunter2"), api.SecretOptions{}))
 		c.Did(a.CreateToken(ctx, api.TokenRequest{Name: "ci", Role: api.ReadRole}))
 		c.Did(a.Submit(ctx, peertest.Service("web", 1), api.WriteOptions{}))
 		victim := c.Nodes[1]
 		c.Crash(victim)
-		c.Within(time.Minute, "n1 is removed", func() string { return peertest.Failure(a.RemoveNode(ctx, "n1")) })
+		c.Within(time.Minute, "n1 is removed", func() string { return peertest.Failure(a.RemoveNode(ctx, "n1", api.NodeRemoval{})) })
 		time.Sleep(5 * time.Second)
 		want := []api.EventType{api.EventNodeChanged, api.EventSecretSet, api.EventTokenCreated, api.EventJobCreated, api.EventNodeLeft}
 		for _, n := range c.Rest(victim) {

@@ -26,7 +26,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/state/quarantine"
 )
 
-// A Monitor knows what needs attention. It implements [api.Alerter], [api.Notifier] and [api.StatsReader].
+// A Monitor knows what needs attention. It implements the methods of [api.Service] for alerts, notifications and statistics.
 type Monitor struct {
 	*notifications.Notifier
 
@@ -91,7 +91,7 @@ func (m *Monitor) Run(ctx context.Context, held func() []alerts.Condition) error
 	return work.Wait()
 }
 
-// Domains lists the names that jobs have as domains, see api.DomainServer.
+// Domains lists the names that jobs have as domains, see api.Service.
 func (m *Monitor) Domains(ctx context.Context) ([]api.DomainStatus, error) {
 	all, err := m.network.DomainStatuses(ctx)
 	if err != nil || len(all) == 0 {

@@ -25,9 +25,7 @@ const (
 	statsPerFrame = 500
 )
 
-var _ api.StatsReader = (*Monitor)(nil) // the server of the API looks for it
-
-// Stats asks the nodes what their tasks use, see api.StatsReader. If ctx ends early, the nodes that have not answered are missing.
+// Stats asks the nodes what their tasks use, see api.Service. If ctx ends early, the nodes that have not answered are missing.
 func (m *Monitor) Stats(ctx context.Context, f api.StatsFilter) (api.Stats, error) {
 	w := m.state.View()
 	nodes, req, err := whomToAsk(w, f)

@@ -34,7 +34,7 @@ func TestClusterKeepsAGoodCertificate(t *testing.T) {
 		const year = 365 * 24 * time.Hour
 		n := c.Nodes[0]
 		set := func(cert, key string) (any, error) {
-			return n.Agent.WriteSecret(t.Context(), "own", []byte(cert+key), api.SecretOptions{CreateOnly: true}) // as a renewal script does
+			return n.Agent.SetSecret(t.Context(), "own", []byte(cert+key), api.SecretOptions{CreateOnly: true}) // as a renewal script does
 		}
 		c.Did(set("no certificate", ""))
 		job := peertest.Container("shop", "shop", 0) // without tasks, no node opens a port
@@ -53,9 +53,9 @@ func TestClusterKeepsAGoodCertificate(t *testing.T) {
 
 		job.Domains = []api.Domain{{Name: "shop.example.org", Cert: "next"}}
 		c.Refused(api.SecretNotFound)(n.Agent.Put(t.Context(), job, api.WriteOptions{}))
-		testkit.Must(t, n.Agent.SetSecret(t.Context(), "next", []byte(cert)))
+		c.Did(n.Agent.SetSecret(t.Context(), "next", []byte(cert), api.SecretOptions{}))
 		c.Refused(api.Invalid, "certificate of domain shop.example.org was not changed")(n.Agent.Put(t.Context(), job, api.WriteOptions{}))
-		testkit.Must(t, n.Agent.SetSecret(t.Context(), "next", []byte(cert+key)))
+		c.Did(n.Agent.SetSecret(t.Context(), "next", []byte(cert+key), api.SecretOptions{}))
 		c.Did(n.Agent.Put(t.Context(), job, api.WriteOptions{}))
 	})
 }

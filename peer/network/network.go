@@ -34,8 +34,8 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-// A Network is the part of a node that carries connections. It implements most of [api.DomainServer], and the methods of
-// [api.Service] about services.
+// A Network is the part of a node that carries connections. It implements the methods of [api.Service] for services, and most of
+// those for domains.
 type Network struct {
 	*enforcer.Enforcer // has the requests about networks
 

@@ -36,7 +36,7 @@ func NewImageLister(s *state.State) *ImageLister {
 	return il
 }
 
-// ListImages lists the images of the nodes, see api.ImageLister.
+// ListImages lists the images of the nodes, see api.Service.
 func (il *ImageLister) ListImages(ctx context.Context) (api.ImageList, error) {
 	w := il.state.View()
 	if err := w.CheckReady(); err != nil {
@@ -49,7 +49,7 @@ func (il *ImageLister) ListImages(ctx context.Context) (api.ImageList, error) {
 	return il.askForImages(ctx).List(jobs), ctx.Err()
 }
 
-// OutdatedImages says which jobs are outdated, see api.ImageLister.
+// OutdatedImages says which jobs are outdated, see api.Service.
 func (il *ImageLister) OutdatedImages(ctx context.Context, refresh bool) (api.ImageReport, error) {
 	w := il.state.View()
 	if err := w.CheckReady(); err != nil {

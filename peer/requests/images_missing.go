@@ -21,9 +21,7 @@ const searchesAtOnce = 8
 // briefSearch is how long a request waits for the search if it can do without the result.
 const briefSearch = 6 * time.Second
 
-var _ api.ImageChecker = (*Requests)(nil) // the server of the API looks for it
-
-// MissingImages lists the images of jobs that cannot be had any more, see api.ImageChecker.
+// MissingImages lists the images of jobs that cannot be had any more, see api.Service.
 func (rq *Requests) MissingImages(ctx context.Context) ([]api.MissingImage, error) {
 	w := rq.state.View()
 	if err := w.CheckReady(); err != nil {

@@ -78,13 +78,7 @@ func (rq *Requests) PushImage(ctx context.Context, push api.ImagePush, each func
 	return work.Wait()
 }
 
-// The server of the API looks for these interfaces.
-var (
-	_ api.ImageLoader       = (*Requests)(nil)
-	_ api.ImageLayerCounter = (*Requests)(nil)
-)
-
-// CountImageLayers returns how many layers of an image the engine of this node has, see api.ImageLayerCounter.
+// CountImageLayers returns how many layers of an image the engine of this node has, see api.Service.
 func (rq *Requests) CountImageLayers(ctx context.Context, image api.ImageLayers) (api.PresentLayers, error) {
 	d := state.DriverWith[runtime.ImageDriver](rq.state)
 	if d == nil {
@@ -95,7 +89,7 @@ func (rq *Requests) CountImageLayers(ctx context.Context, image api.ImageLayers)
 	return api.PresentLayers{Present: count}, err
 }
 
-// LoadImage gives the engine of this node an image of a client, see api.ImageLoader.
+// LoadImage gives the engine of this node an image of a client, see api.Service.
 func (rq *Requests) LoadImage(ctx context.Context, load api.ImageLoad, archive io.Reader) error {
 	if err := load.Validate(); err != nil {
 		return err

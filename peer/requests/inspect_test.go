@@ -158,7 +158,7 @@ func TestClusterNameOfARemovedNode(t *testing.T) {
 		ask, dead := c.Nodes[0].Agent, c.Nodes[2]
 		c.Crash(dead)
 		c.Pass(10 * time.Second)
-		c.Did(ask.RemoveNode(t.Context(), dead.Name))
+		c.Did(ask.RemoveNode(t.Context(), dead.Name, api.NodeRemoval{}))
 		heir := c.Add(peertest.EightCPUs)
 		heir.Configure = func(cfg *peer.Config) { cfg.Name = dead.Name }
 		heir.Start()

@@ -18,7 +18,12 @@ func TestWriteRefusesOutdatedDirectory(t *testing.T) {
 		put := func() string {
 			written, err := c.Nodes[0].Agent.Put(t.Context(), job, options)
 			testkit.Must(t, err)
-			return written.DataWarning
+			for _, warning := range written.Warnings {
+				if warning.Code.IsRefusal() {
+					return warning.Detail
+				}
+			}
+			return ""
 		}
 
 		job.Constraints = []string{"node.hostname==n1"}

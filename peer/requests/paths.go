@@ -17,7 +17,7 @@ import (
 // noData are the names that a new file system or a git checkout has in a directory that is meant to be empty.
 var noData = []string{"lost+found", ".gitignore", ".gitkeep", ".keep"}
 
-// PreparePath says what a node has at a path, and may make a directory there, see api.PathPreparer.
+// PreparePath says what a node has at a path, and may make a directory there, see api.Service.
 func (rq *Requests) PreparePath(ctx context.Context, r api.PathRequest) (api.NodePath, error) {
 	if err := r.Validate(); err != nil {
 		return api.NodePath{}, err

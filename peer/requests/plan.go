@@ -24,7 +24,7 @@ func (rq *Requests) Plan(ctx context.Context, spec api.Job, create bool, o api.W
 	return job, rq.holdTrial(ctx, job, trial, 0)
 }
 
-// PlanAfter says what a write would do after other writes, see api.StepPlanner.
+// PlanAfter says what a write would do after other writes, see api.Service.
 func (rq *Requests) PlanAfter(ctx context.Context, spec api.Job, assumed []api.AssumedTask, o api.WriteOptions) (api.Job, error) {
 	for _, task := range assumed {
 		if err := task.Validate(); err != nil {

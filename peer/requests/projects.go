@@ -16,7 +16,7 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
-var _ api.Deployer = (*Requests)(nil) // the server of the API looks for it
+var _ api.Deployer = (*Requests)(nil)
 
 // ProjectReleases lists the releases of a project, see api.Deployer.
 func (rq *Requests) ProjectReleases(ctx context.Context, project string, q api.ReleaseQuery) (out []api.ProjectRelease, err error) {

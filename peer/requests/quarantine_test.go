@@ -58,7 +58,7 @@ func TestClusterRestoresWhatWasSetAside(t *testing.T) {
 			c.RemoveJob(asked, name)
 		}
 		for _, n := range away {
-			c.Did(asked.Agent.RemoveNode(ctx, n.Name))
+			c.Did(asked.Agent.RemoveNode(ctx, n.Name, api.NodeRemoval{}))
 		}
 		time.Sleep(retention + 2*time.Minute)
 		c.RestartAll()

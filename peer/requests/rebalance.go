@@ -30,7 +30,7 @@ const (
 	moveRecordWait = 30 * time.Second
 )
 
-// PlanRebalance lists the moves of a rebalance, see api.Rebalancer.
+// PlanRebalance lists the moves of a rebalance, see api.Service.
 func (rq *Requests) PlanRebalance(ctx context.Context, o api.RebalanceOptions) ([]api.TaskMove, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func (rq *Requests) PlanRebalance(ctx context.Context, o api.RebalanceOptions) (
 	return out, nil
 }
 
-// Rebalance moves tasks, see api.Rebalancer. It plans anew after each round of moves, since the cluster changes meanwhile.
+// Rebalance moves tasks, see api.Service. It plans anew after each round of moves, since the cluster changes meanwhile.
 func (rq *Requests) Rebalance(ctx context.Context, o api.RebalanceOptions, each func(api.TaskMove) error) error {
 	if err := o.Validate(); err != nil {
 		return err

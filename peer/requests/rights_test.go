@@ -90,13 +90,13 @@ func TestClusterTokenFeedsNoJobWithMore(t *testing.T) {
 		ci, n := deployer(t), c.Nodes[0]
 		cron := inProject("shop", "shop-cron", "shop_scripts")
 		cron.Secrets, cron.Privileged = []api.SecretFile{{Secret: "shop_script"}}, true
-		testkit.Must(t, n.Agent.SetSecret(ci, "shop_script", []byte("date")))
+		c.Did(n.Agent.SetSecret(ci, "shop_script", []byte("date"), api.SecretOptions{}))
 		c.Run(10*time.Second, cron)
-		c.Refused(api.Forbidden, "job shop-cron requires privileged")(nil, n.Agent.SetSecret(ci, "shop_script", []byte("id")))
+		c.Refused(api.Forbidden, "job shop-cron requires privileged")(n.Agent.SetSecret(ci, "shop_script", []byte("id"), api.SecretOptions{}))
 		c.Refused(api.Forbidden, "which shop-cron mounts")(n.Agent.Submit(ci,
 			inProject("shop", "shop-web", "shop_scripts"), api.WriteOptions{}))
 
-		testkit.Must(t, n.Agent.SetSecret(ci, "shop_script", []byte("date"))) // as in a deploy that changes nothing
+		c.Did(n.Agent.SetSecret(ci, "shop_script", []byte("date"), api.SecretOptions{})) // as in a deploy that changes nothing
 		c.Did(n.Agent.Put(ci, cron, api.WriteOptions{}))
 	})
 }
@@ -144,7 +144,7 @@ func TestClusterVolumesAndSecretsNoteTheirProject(t *testing.T) {
 		for _, project := range []string{"shop_eu", "shop"} {
 			j := inProject(project, "db", project+"_db_data")
 			j.Secrets = []api.SecretFile{{Secret: project + "_db_key"}}
-			testkit.Must(t, c.Nodes[0].Agent.SetSecret(t.Context(), project+"_db_key", []byte("x")))
+			c.Did(c.Nodes[0].Agent.SetSecret(t.Context(), project+"_db_key", []byte("x"), api.SecretOptions{}))
 			c.Run(time.Minute, j)
 			c.RemoveJob(c.Nodes[0], j.Name)
 			c.Settle(time.Minute, c.Nodes...)
@@ -154,7 +154,7 @@ func TestClusterVolumesAndSecretsNoteTheirProject(t *testing.T) {
 		reader.Secrets = []api.SecretFile{{Secret: "shop_eu_db_key"}}
 		refused(n.Agent.Submit(ci, reader, o))
 		refused(n.Agent.Submit(ci, inProject("shop", "shop-web", "shop_eu_db_data"), o))
-		refused(nil, n.Agent.SetSecret(ci, "shop_eu_db_key", []byte("x")))
+		refused(n.Agent.SetSecret(ci, "shop_eu_db_key", []byte("x"), api.SecretOptions{}))
 		refused(n.Agent.RemoveVolume(ci, "shop_eu_db_data", ""))
 		// as deploy does for services that share it
 		c.Did(n.Agent.CreateVolume(t.Context(), api.VolumeCreation{Name: "shop_us_data", Node: string(c.Nodes[0].ID), Project: "shop_us"}))
@@ -186,7 +186,7 @@ func TestClusterNoTaskGetsMoreThanItsToken(t *testing.T) {
 					return fake.Behaviour{}
 				})
 				c.Did(n.Engine.MakeVolume(t.Context(), api.Volume{Source: "shop_old", Options: bindOptions}, 0))
-				testkit.Must(t, n.Agent.SetSecret(t.Context(), "shop_script", []byte("admin")))
+				c.Did(n.Agent.SetSecret(t.Context(), "shop_script", []byte("admin"), api.SecretOptions{}))
 				cron, vpn := inProject("shop", "shop-cron", "shop_scripts"), inProject("shop", "shop-vpn")
 				cron.Secrets, cron.Privileged, vpn.HostNamespaces = []api.SecretFile{{Secret: "shop_script"}}, true, []string{"network"}
 				c.Run(time.Minute, cron, vpn, inProject("shop_eu", "eu-db", "shop_eu_data"))
@@ -207,7 +207,7 @@ func TestClusterNoTaskGetsMoreThanItsToken(t *testing.T) {
 							stored++
 						}
 					case "secret":
-						_ = n.Agent.SetSecret(ci, "shop_script", []byte("ci"))
+						_, _ = n.Agent.SetSecret(ci, "shop_script", []byte("ci"), api.SecretOptions{})
 					case "exec":
 						if _, err := enter(ci, n, name+".0"); err == nil {
 							task, _ := n.Agent.Task(t.Context(), name+".0")

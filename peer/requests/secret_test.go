@@ -48,7 +48,7 @@ func TestClusterSecrets(t *testing.T) {
 			mu.Lock()
 			got = nil
 			mu.Unlock()
-			testkit.Must(t, c.Nodes[1].Agent.SetSecret(t.Context(), "pin", []byte(value)))
+			c.Did(c.Nodes[1].Agent.SetSecret(t.Context(), "pin", []byte(value), api.SecretOptions{}))
 			want := "db.0 /run/secrets/pin " + value + ", db.1 /run/secrets/pin " + value
 			c.Within(2*time.Minute, "both tasks start with "+value, peertest.Is(started, want))
 		}
@@ -65,10 +65,10 @@ func TestCreateKeepsAnExistingSecret(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 3, Driver: "docker"}, func(t *testing.T, c *peertest.Cluster) {
 		ctx, n := t.Context(), c.Nodes[0]
 		create := func(n *peertest.Node, value string) (api.WrittenSecret, error) {
-			return n.Agent.WriteSecret(ctx, "pin", []byte(value), api.SecretOptions{CreateOnly: true})
+			return n.Agent.SetSecret(ctx, "pin", []byte(value), api.SecretOptions{CreateOnly: true})
 		}
 		c.Refused(api.Invalid, "empty")(create(n, ""))
-		c.Refused(api.Invalid, "empty")(nil, n.Agent.SetSecret(ctx, "pin", nil))
+		c.Refused(api.Invalid, "empty")(n.Agent.SetSecret(ctx, "pin", nil, api.SecretOptions{}))
 
 		// Of concurrent creations, only one succeeds.
 		errs := make([]error, len(c.Nodes))
@@ -90,7 +90,7 @@ func TestCreateKeepsAnExistingSecret(t *testing.T) {
 			t.Errorf("the same value: got %+v, %v, want no restarts", same, err)
 		}
 
-		replaced, err := n.Agent.WriteSecret(ctx, "pin", []byte("other"), api.SecretOptions{})
+		replaced, err := n.Agent.SetSecret(ctx, "pin", []byte("other"), api.SecretOptions{})
 		if err != nil || !slices.Equal(replaced.Restarts, []string{"db"}) {
 			t.Errorf("a replacement: got %+v, %v, want a restart of db", replaced, err)
 		}
@@ -104,7 +104,7 @@ func TestClusterRotate(t *testing.T) {
 		r := &peertest.Rekeys{Cluster: c}
 		r.Listen()
 		stolen, stay := c.Nodes[3], c.Nodes[:3]
-		testkit.Must(t, c.Nodes[0].Agent.SetSecret(t.Context(), "pin", []byte("hunter2")))
+		c.Did(c.Nodes[0].Agent.SetSecret(t.Context(), "pin", []byte("hunter2"), api.SecretOptions{}))
 		before, err := c.Nodes[0].Agent.Secret(t.Context(), "pin")
 		testkit.Must(t, err)
 		// A rotation has to name all members and all tokens, and only tokens that exist.
@@ -135,8 +135,8 @@ func TestClusterRotate(t *testing.T) {
 		if left, err := c.Nodes[1].Agent.Tokens(t.Context()); err != nil || len(left) != 1 || left[0].Name != "ci" {
 			t.Errorf("the tokens are %+v, %v, want only ci", left, err)
 		}
-		c.Did(c.Nodes[1].Agent.RemoveNode(t.Context(), stolen.Name))
-		testkit.Must(t, c.Nodes[1].Agent.SetSecret(t.Context(), "pin", []byte("hunter2")))
+		c.Did(c.Nodes[1].Agent.RemoveNode(t.Context(), stolen.Name, api.NodeRemoval{}))
+		c.Did(c.Nodes[1].Agent.SetSecret(t.Context(), "pin", []byte("hunter2"), api.SecretOptions{}))
 		if after, err := c.Nodes[1].Agent.Secret(t.Context(), "pin"); err != nil || after.Version != before.Version {
 			t.Errorf("the same value has version %s, %v, want %s as before", after.Version, err, before.Version)
 		}

@@ -39,13 +39,7 @@ func (rq *Requests) secrets(ctx context.Context, name string) ([]api.Secret, err
 }
 
 // SetSecret gives a secret a value, see api.Service.
-func (rq *Requests) SetSecret(ctx context.Context, name string, value []byte) error {
-	_, err := rq.WriteSecret(ctx, name, value, api.SecretOptions{})
-	return err
-}
-
-// WriteSecret is like SetSecret, with options, see api.Service.
-func (rq *Requests) WriteSecret(ctx context.Context, name string, value []byte, o api.SecretOptions) (api.WrittenSecret, error) {
+func (rq *Requests) SetSecret(ctx context.Context, name string, value []byte, o api.SecretOptions) (api.WrittenSecret, error) {
 	if err := cmp.Or(api.CheckSecretWrite(name, value), rq.checkValue(ctx, name, value)); err != nil {
 		return api.WrittenSecret{}, err
 	}
@@ -84,7 +78,7 @@ func (rq *Requests) WriteSecret(ctx context.Context, name string, value []byte, 
 	return api.WrittenSecret{Secret: secret, Restarts: restarts}, err
 }
 
-// SendValue stores a value that a project deploys, see api.ValueSender.
+// SendValue stores a value that a project deploys, see api.Service.
 func (rq *Requests) SendValue(ctx context.Context, name string, value []byte, o api.ValueOptions) (api.DeployedValue, error) {
 	if err := cmp.Or(checkSender(api.CallerOf(ctx), o.Project, name), rq.checkValue(ctx, name, value)); err != nil {
 		return api.DeployedValue{}, err

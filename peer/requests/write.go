@@ -182,12 +182,7 @@ func (rq *Requests) withFound(ctx context.Context, ch change.Change, spec api.Jo
 
 // RestartTask asks the owner of a task to stop it and start it again, see api.Service. It returns
 // the task as its owner then shows it.
-func (rq *Requests) RestartTask(ctx context.Context, id string) (api.Task, error) {
-	return rq.RestartTaskWith(ctx, id, api.TaskRestart{})
-}
-
-// RestartTaskWith is like RestartTask, with options, see api.TaskRestarter.
-func (rq *Requests) RestartTaskWith(ctx context.Context, id string, o api.TaskRestart) (api.Task, error) {
+func (rq *Requests) RestartTask(ctx context.Context, id string, o api.TaskRestart) (api.Task, error) {
 	if err := o.Validate(); err != nil {
 		return api.Task{}, err
 	}

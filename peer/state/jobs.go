@@ -75,7 +75,6 @@ func (s *State) WriteJob(ctx context.Context, ch change.Change) (w api.Written, 
 			w, err := s.written(recs[0], ack.Disks, wanted)
 			w.Created = old == nil || old.Removed
 			w.Warnings = risks
-			w.DataWarning = dataWarning(risks)
 			if next.Removed { // a tombstone has no variables and hooks, but the response does
 				spec := old.Spec.Spec()
 				w.Job.Env = maps.Clone(spec.Env)
@@ -184,16 +183,6 @@ func (s *State) pollRecorders(ctx context.Context, name string) error {
 		wanted, s.Config.Name, responded).
 		WithHint("try another node; to run a command in a running task, use orch exec; " +
 			"to remove a node that is permanently down, use orch node rm")
-}
-
-// dataWarning returns the value of [api.Written.DataWarning] for a write with these warnings.
-func dataWarning(all []api.Warning) string {
-	for _, warning := range all {
-		if warning.Code == api.WarnOtherData || warning.Code == api.WarnDataBarred {
-			return warning.Detail
-		}
-	}
-	return ""
 }
 
 // noteLookupError adds to the result of a write why the image's digest is unknown. The error may be nil.

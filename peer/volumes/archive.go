@@ -17,9 +17,9 @@ import (
 	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
 
-// This file implements [api.VolumeArchiver].
+// This file exports and imports volumes as tar archives.
 
-// ExportVolume implements [api.VolumeArchiver].
+// ExportVolume implements [api.Service].
 func (m *Manager) ExportVolume(ctx context.Context, export api.VolumeExport, archive io.Writer) error {
 	source := api.VolumeCreation{From: export.Name, At: record.TimeOrNil(export.At)}
 	node, req, err := m.locateExport(ctx, source, source.At != nil)
@@ -88,7 +88,7 @@ func (m *Manager) nodeWithLiveData(entries []api.VolumeCopy) (api.NodeID, error)
 
 const exportSnapshotHint = "if it has a copy, export the newest snapshot: orch volume export %s --at 0s"
 
-// ImportVolume implements [api.VolumeArchiver].
+// ImportVolume implements [api.Service].
 func (m *Manager) ImportVolume(ctx context.Context, load api.VolumeImport, archive io.Reader) ([]api.VolumeCopy, error) {
 	if err := (api.VolumeCreation{Name: load.Name}).Validate(); err != nil {
 		return nil, err

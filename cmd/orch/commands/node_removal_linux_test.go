@@ -55,8 +55,8 @@ func TestRemovalInAMinorityAsksFirst(t *testing.T) {
 
 		// Scripts and the API get the same refusal.
 		runOn(t, r.Nodes[0].Agent.ServeAPI(), "node rm n1").Want(t, exit.Refused, forkWarning, "--yes")
-		r.Refused(api.SecondWriter, forkWarning)(client.RemoveNode(t.Context(), "n2"))
-		removed, err := client.RemoveNodeWith(t.Context(), "n2", api.NodeRemoval{Force: true})
+		r.Refused(api.SecondWriter, forkWarning)(client.RemoveNode(t.Context(), "n2", api.NodeRemoval{}))
+		removed, err := client.RemoveNode(t.Context(), "n2", api.NodeRemoval{Force: true})
 		testkit.Must(t, err)
 		if all := removed.Warnings; len(all) != 2 || all[0].Code != api.WarnSecondWriter || all[0].Subject != "app" ||
 			all[1].Code != api.WarnNotBanned {

@@ -282,7 +282,7 @@ func TestMinorityDoesNotRemoveTheNodeOfAFrozenDatabase(t *testing.T) {
 		r.run = func(line string) clitest.Result { return runOn(t, r.Nodes[0].Agent.ServeAPI(), line) }
 		r.wantSays("ps pg --no-trunc", "removed with orch node rm", "n2")
 
-		_, err = r.Nodes[0].Agent.RemoveNode(t.Context(), "n1")
+		_, err = r.Nodes[0].Agent.RemoveNode(t.Context(), "n1", api.NodeRemoval{})
 		if got := api.CodeOf(err); got != api.SecondWriter {
 			t.Errorf("got %v, want %s", err, api.SecondWriter)
 		}

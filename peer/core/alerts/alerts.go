@@ -42,8 +42,8 @@ type Input struct {
 	watched []*record.Job // the jobs on the [Watchlist], or nil to examine all
 }
 
-// List returns the current alerts in the order that [api.Alerter] specifies. The result is never nil. An alert that was in the previous
-// list keeps its start time, and an alert with an unknown start time starts now.
+// List returns the current alerts in the order that [api.Service.Alerts] specifies. The result is never nil. An alert that was in the
+// previous list keeps its start time, and an alert with an unknown start time starts now.
 func List(in Input) []api.Alert {
 	return dateAndSort(in, currentAlerts(in, unreachableNodes(in), Events(in)))
 }

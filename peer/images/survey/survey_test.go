@@ -243,7 +243,7 @@ func TestForecastsKnowThePlatformOfAnEarlierJob(t *testing.T) {
 
 		r.pi.Stop()
 		r.Pass(5 * time.Minute)
-		r.Did(r.pc.Agent.RemoveNode(t.Context(), r.pi.Name))
+		r.Did(r.pc.Agent.RemoveNode(t.Context(), r.pi.Name, api.NodeRemoval{}))
 		r.Within(time.Minute, "the record is removed", peertest.Is(r.records, 0))
 	})
 }

@@ -42,7 +42,7 @@ type Notifier struct {
 }
 
 // New returns the notifier of the node with that state, and registers its RPC handlers. Alerts is the node's
-// [api.Alerter.Alerts].
+// [api.Service.Alerts].
 func New(s *state.State, alerts func(context.Context) ([]api.Alert, error)) *Notifier {
 	times := notifications.DefaultTimes(1)
 	if s.Config.Profile == presence.ProfileFast {

@@ -18,7 +18,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/monitor/notifications/webhook"
 )
 
-var _ api.Notifier = (*Notifier)(nil) // the server of the API looks for it
+var _ api.Notifier = (*Notifier)(nil)
 
 // Receivers lists the receivers, see api.Notifier.
 func (n *Notifier) Receivers(context.Context) ([]api.Receiver, error) {

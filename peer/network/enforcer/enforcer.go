@@ -36,7 +36,8 @@ const NetworkWait = 30 * time.Second
 // checkEvery is the pause between two probes of that network.
 const checkEvery = 20 * time.Millisecond
 
-// An Enforcer owns the policy that is in force on this node, and its copy on disk. It implements [api.NetworkServer].
+// An Enforcer owns the policy that is in force on this node, and its copy on disk. It implements the methods of
+// [api.Service] for isolation.
 type Enforcer struct {
 	state  *state.State
 	log    logrus.FieldLogger

@@ -25,12 +25,12 @@ const (
 	denialsPerResponse = 128
 )
 
-// Networks lists the networks of the jobs, see api.NetworkServer.
+// Networks lists the networks of the jobs, see api.Service.
 func (e *Enforcer) Networks(context.Context) (api.NetworkList, error) {
 	return isolation.Networks(e.state.View()), e.state.Ready()
 }
 
-// IsolationReport says what isolation cuts, see api.NetworkServer.
+// IsolationReport says what isolation cuts, see api.Service.
 func (e *Enforcer) IsolationReport(ctx context.Context) (api.IsolationReport, error) {
 	if err := e.state.Ready(); err != nil {
 		return api.IsolationReport{}, err
@@ -66,7 +66,7 @@ func (e *Enforcer) IsolationReport(ctx context.Context) (api.IsolationReport, er
 	return report, nil
 }
 
-// SetIsolation isolates or opens the cluster, see api.NetworkServer.
+// SetIsolation isolates or opens the cluster, see api.Service.
 func (e *Enforcer) SetIsolation(ctx context.Context, i api.Isolation) (api.Isolation, error) {
 	if err := i.Validate(); err != nil {
 		return i, err

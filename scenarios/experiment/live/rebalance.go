@@ -2,7 +2,6 @@ package live
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -25,10 +24,6 @@ func (x *run) rebalance(ctx context.Context) error {
 				return fmt.Errorf("%s has not rejoined yet", n.Name)
 			}
 		}
-		rebalancer, ok := c.(api.Rebalancer)
-		if !ok {
-			return errors.New("the client of the lab cannot rebalance")
-		}
-		return rebalancer.Rebalance(ctx, api.RebalanceOptions{}, func(api.TaskMove) error { return nil })
+		return c.Rebalance(ctx, api.RebalanceOptions{}, func(api.TaskMove) error { return nil })
 	})
 }

@@ -52,7 +52,7 @@ func TestAlertsOfJobs(t *testing.T) {
 			t.Errorf("%s has %+v, and %s has %+v", first.Name, same, last.Name, a)
 		}
 		o.Follows(a, "64GiB")
-		if _, err := o.Alerter().DismissAlerts(ctx, api.Dismissal{IDs: []string{a.ID}}); api.CodeOf(err) != api.Invalid {
+		if _, err := o.At.Service().DismissAlerts(ctx, api.Dismissal{IDs: []string{a.ID}}); api.CodeOf(err) != api.Invalid {
 			t.Errorf("its dismissal: %v, want %s", err, api.Invalid)
 		}
 		o.Types(0, "update", "big", "--memory", "16m")
@@ -64,7 +64,7 @@ func TestAlertsOfJobs(t *testing.T) {
 		a := quiet(t, o.Sees("task_crashing/crash", "keeps crashing"))
 		o.Follows(a, output)
 		rig.AwaitTask(ctx, t, last, "crash.0", rig.Patience, func(now api.Task) bool { return now.State == api.Running && now.Failures > 0 })
-		all, err := o.Alerter().Alerts(ctx)
+		all, err := o.At.Service().Alerts(ctx)
 		if !slices.ContainsFunc(all, func(b api.Alert) bool { return b.ID == a.ID && b.Since.Equal(a.Since) }) {
 			t.Errorf("while its next attempt runs, the alerts are %+v (%v), want %+v", all, err, a)
 		}
@@ -97,7 +97,7 @@ func TestAlertsOfJobs(t *testing.T) {
 		}
 		a := bad()
 		o.Follows(a, "exited with code 3")
-		ended, err := first.Service().(api.Alerter).DismissAlerts(ctx, api.Dismissal{IDs: []string{a.ID}})
+		ended, err := first.Service().DismissAlerts(ctx, api.Dismissal{IDs: []string{a.ID}})
 		if err != nil || len(ended) != 1 || ended[0].ID != a.ID {
 			t.Errorf("the dismissal ends %+v (%v), want %s", ended, err, a.ID)
 		}
@@ -109,7 +109,7 @@ func TestAlertsOfJobs(t *testing.T) {
 		o.Types(0, "update", "-d", "web", "--", "sleep", "2d")
 		o.SeesNone("job web")
 		rig.Eventually(ctx, t, "the good update ends", rig.Patience, func(ctx context.Context) error {
-			all, err := o.Alerter().Alerts(ctx)
+			all, err := o.At.Service().Alerts(ctx)
 			if i := slices.IndexFunc(all, func(a api.Alert) bool { return a.Job == "web" }); i >= 0 || err != nil {
 				t.Errorf("during a good update, the alerts are %+v (%v)", all, err)
 			}

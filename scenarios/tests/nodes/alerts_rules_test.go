@@ -37,7 +37,7 @@ func TestCrashLoopFiresTheRule(t *testing.T) {
 	var scrapes [][]string // from the first one with an alert on
 	named := map[string]bool{}
 	rig.Eventually(ctx, t, "the alert outlasts a move of its task", rig.Patience, func(ctx context.Context) error {
-		alerts, err := from.Service().(api.Alerter).Alerts(ctx)
+		alerts, err := from.Service().Alerts(ctx)
 		testkit.Must(t, err)
 		for _, a := range alerts {
 			if a.Kind == api.AlertTaskCrashing && a.Node != "" {

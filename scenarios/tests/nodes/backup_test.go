@@ -27,7 +27,8 @@ func backUpBeside(t *testing.T, release releasetest.Release) {
 	ctx, released := startReleased(t, 3, release)
 	old := released.Lab
 	live := old.Nodes()[1]
-	must(t, live.Service().SetSecret(ctx, "password", []byte("hunter2")))
+	_, err = live.Service().SetSecret(ctx, "password", []byte("hunter2"), api.SecretOptions{})
+	must(t, err)
 	rig.Place(ctx, t, old, live, rig.Sleeper("web", 2), rig.Patience)
 	before := rig.TasksOf(ctx, t, live, "web")
 
@@ -83,7 +84,8 @@ func restoreBackupBy(t *testing.T, release releasetest.Release) {
 	weekend.Type = api.BatchJob
 	weekend.Schedule = "0 3 * * 5,6,0"
 	rig.Submit(ctx, t, live, weekend)
-	must(t, live.Service().SetSecret(ctx, "password", []byte("hunter2")))
+	_, err = live.Service().SetSecret(ctx, "password", []byte("hunter2"), api.SecretOptions{})
+	must(t, err)
 	rig.Place(ctx, t, old.Lab, live, rig.Sleeper("web", 2), rig.Patience)
 	file := filepath.Join(t.TempDir(), "cluster.orch")
 	backup := exec.CommandContext(ctx, release.Binary(t), "cluster", "backup", file, "--data-dir", live.DataDir)

@@ -127,7 +127,7 @@ func BenchmarkFirstAlert(b *testing.B) {
 				must(b, fault.begin(ctx, l))
 
 				return rig.TimeUntil(ctx, b, began, func() bool {
-					alerts, err := l.Nodes()[0].Service().(api.Alerter).Alerts(ctx)
+					alerts, err := l.Nodes()[0].Service().Alerts(ctx)
 					must(b, err)
 					return slices.ContainsFunc(alerts, isAboutConnection)
 				})

@@ -157,7 +157,8 @@ func upgradeFrom(t *testing.T, release releasetest.Release) {
 	c.placeJobsOfFormat(ctx, release.Format)
 	var secrets []api.Secret
 	if release.Format >= api.FormatTwo {
-		must(t, last.Service().SetSecret(ctx, "password", []byte("hunter2")))
+		_, err = last.Service().SetSecret(ctx, "password", []byte("hunter2"), api.SecretOptions{})
+		must(t, err)
 		var err error
 		secrets, err = last.Service().Secrets(ctx)
 		must(t, err)

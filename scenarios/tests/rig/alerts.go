@@ -22,13 +22,11 @@ type OnCall struct {
 	At  *lab.Node
 }
 
-func (o OnCall) Alerter() api.Alerter { return o.At.Service().(api.Alerter) }
-
 // Sees waits for an alert whose id begins with id, and checks that its message has the words.
 func (o OnCall) Sees(id string, words ...string) (found api.Alert) {
 	o.T.Helper()
 	Eventually(o.Ctx, o.T, o.At.Name+" has the alert "+id, 3*time.Minute, func(ctx context.Context) error {
-		all, err := o.Alerter().Alerts(ctx)
+		all, err := o.At.Service().Alerts(ctx)
 		i := slices.IndexFunc(all, func(a api.Alert) bool {
 			lacks := func(word string) bool { return !strings.Contains(a.Message, word) }
 			return strings.HasPrefix(a.ID, id) && !slices.ContainsFunc(words, lacks)
@@ -69,7 +67,7 @@ func (o OnCall) SeesNo(what string, on []*lab.Node, matches func(api.Alert) bool
 	o.T.Helper()
 	Eventually(o.Ctx, o.T, "there is no "+what, Patience, func(ctx context.Context) error {
 		for _, n := range on {
-			all, err := n.Service().(api.Alerter).Alerts(ctx)
+			all, err := n.Service().Alerts(ctx)
 			if i := slices.IndexFunc(all, matches); i >= 0 {
 				err = fmt.Errorf("%s has %+v", n.Name, all[i])
 			}

@@ -116,7 +116,7 @@ func TestRemovedNodeKeepsItsLaterWrites(t *testing.T) {
 		late := c.filesOn(old, volume).without(copied)
 		old.crash()
 		c.wantFiles(copied)
-		c.nodes.Did(holder.Agent.RemoveNode(c.t.Context(), old.Name))
+		c.nodes.Did(holder.Agent.RemoveNode(c.t.Context(), old.Name, api.NodeRemoval{}))
 
 		old.boot()
 		c.pass(10 * time.Minute)
@@ -137,7 +137,7 @@ func TestRemovedNodeKeepsTheOnlyData(t *testing.T) {
 		want := c.filesOn(old, volume)
 		old.isolate()
 		c.pass(time.Minute)
-		c.nodes.Did(other.Agent.RemoveNode(c.t.Context(), old.Name))
+		c.nodes.Did(other.Agent.RemoveNode(c.t.Context(), old.Name, api.NodeRemoval{}))
 
 		old.boot()
 		c.await("the task has stopped", time.Minute, func() bool { return len(old.running("")) == 0 })
@@ -437,11 +437,10 @@ func TestRemovedDirectoryLeavesNoHiddenCopies(t *testing.T) {
 		holders := c.holders()
 		c.must(c.orch("rm db --volumes"))
 
-		keeper := c.service().(api.DeletedVolumeKeeper)
-		deleted, err := keeper.DeletedVolumes(c.t.Context())
+		deleted, err := c.service().DeletedVolumes(c.t.Context())
 		c.must(err)
 		for _, v := range deleted.Volumes {
-			_, err := keeper.PurgeVolume(c.t.Context(), v.Name, "")
+			_, err := c.service().PurgeVolume(c.t.Context(), v.Name, "")
 			c.must(err)
 		}
 

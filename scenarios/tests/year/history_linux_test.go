@@ -46,7 +46,7 @@ func (c *cluster) wantHistory(past []moment) {
 
 // duplicates counts the copies that were saved for their snapshots.
 func (c *cluster) duplicates() int {
-	all, err := c.service().(api.DeletedVolumeKeeper).DeletedVolumes(c.t.Context())
+	all, err := c.service().DeletedVolumes(c.t.Context())
 	c.must(err)
 	return len(where(all.Volumes, func(v api.DeletedVolume) bool { return v.Kind == api.DeletedKindSnapshots }))
 }

@@ -195,7 +195,7 @@ func (c *cluster) removeVolume(name, node string) error {
 
 // verify has copies read against their checksums. One that is said to be good then must be so.
 func (c *cluster) verify(name, node string) error {
-	return c.service().(api.VolumeVerifier).VerifyVolume(c.t.Context(), name, node, func(v api.Verification) error {
+	return c.service().VerifyVolume(c.t.Context(), name, node, func(v api.Verification) error {
 		if v.State.Final() {
 			c.note("the copy on %s is %s %s", v.NodeName, v.State, v.Reason)
 		}

@@ -42,7 +42,7 @@ func (d dice) withDomains(steps string) string {
 func (y *year) storePasswords() {
 	hash, err := bcrypt.GenerateFromPassword([]byte("password"), bcrypt.MinCost)
 	if err == nil {
-		err = y.asked().Agent.SetSecret(context.Background(), "users", append([]byte("ann:"), hash...))
+		_, err = y.asked().Agent.SetSecret(context.Background(), "users", append([]byte("ann:"), hash...), api.SecretOptions{})
 	}
 	if err != nil {
 		y.report(checkScript, "cannot store the passwords: %v", err)

@@ -153,7 +153,7 @@ func (r *rotateCommand) await(ctx context.Context, c console.Client, done api.Ro
 			return false, nil //nolint:nilerr // the agent starts again
 		}
 		out = slices.DeleteFunc(out, func(id api.NodeID) bool {
-			_, err := c.RemoveNode(ctx, string(id))
+			_, err := c.RemoveNode(ctx, string(id), api.NodeRemoval{})
 			shutOut = shutOut || api.CodeOf(err) == api.Unauthorized // a new connection may need a new token, and the old one not
 			if api.CodeOf(err) == api.SecondWriter {
 				r.env.Report().Warnf("node %s was not removed: %s. Once it is shut down, run: orch node rm --yes %[1]s", id.Short(), err)

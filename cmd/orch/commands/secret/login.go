@@ -49,7 +49,7 @@ If the agent's user has run docker login on a node, that node tries those creden
 			return err
 		}
 		return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
-			if err := c.SetSecret(ctx, api.LoginPrefix+registry, value); err != nil {
+			if _, err := c.SetSecret(ctx, api.LoginPrefix+registry, value, api.SecretOptions{}); err != nil {
 				return err
 			}
 			env.Report().Notef("Login saved: all nodes pull from %s as %s", registry, l.Username)

@@ -77,7 +77,7 @@ func writeCommand(env *console.Env, options api.SecretOptions, cmd *cobra.Comman
 			return err
 		}
 		return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
-			s, err := c.WriteSecret(ctx, args[0], value, options)
+			s, err := c.SetSecret(ctx, args[0], value, options)
 			if err != nil {
 				return err
 			}

@@ -59,7 +59,7 @@ func (vs *valueSender) storePasswords(ctx context.Context, c console.Client, v c
 	if len(v.Content) == 0 {
 		v.Content = []byte("\n")
 	}
-	if err := c.SetSecret(ctx, v.Name, v.Content); err != nil {
+	if _, err := c.SetSecret(ctx, v.Name, v.Content, api.SecretOptions{}); err != nil {
 		return err
 	}
 

@@ -18,7 +18,6 @@ import (
 // A mixedCluster has the node m1 on this machine, and the riscv64 node m2.
 type mixedCluster struct {
 	*clitest.Fake
-	api.ImageLister
 	dir    string // of the docker command
 	listed []api.NodeImage
 }

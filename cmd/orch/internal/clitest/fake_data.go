@@ -27,12 +27,7 @@ func (f *Fake) Secrets(ctx context.Context) ([]api.Secret, error) {
 	return list, f.Err
 }
 
-func (f *Fake) SetSecret(_ context.Context, name string, value []byte) error {
-	f.SecretValues[name] = string(value)
-	return f.Err
-}
-
-func (f *Fake) WriteSecret(ctx context.Context, name string, value []byte, _ api.SecretOptions) (api.WrittenSecret, error) {
+func (f *Fake) SetSecret(ctx context.Context, name string, value []byte, _ api.SecretOptions) (api.WrittenSecret, error) {
 	if err := cmp.Or(api.CheckSecretWrite(name, value), f.Err); err != nil {
 		return api.WrittenSecret{}, err
 	}

@@ -11,7 +11,7 @@ import (
 
 func (f *Fake) Nodes(context.Context) ([]api.Node, error) { return f.NodeList, f.Err }
 
-func (f *Fake) RemoveNodeWith(_ context.Context, id string, _ api.NodeRemoval) (api.Node, error) {
+func (f *Fake) RemoveNode(_ context.Context, id string, _ api.NodeRemoval) (api.Node, error) {
 	for _, n := range f.NodeList {
 		if n.Name == id && n.Status == api.NodeReady {
 			return n, api.Errorf(api.NodeAlive, "node %s is alive", id)

@@ -80,7 +80,7 @@ func (f *Fake) Auction(_ context.Context, id string, back int) (api.Sheet, error
 }
 
 // RestartTask lets the task run again at the third poll.
-func (f *Fake) RestartTask(ctx context.Context, id string) (api.Task, error) {
+func (f *Fake) RestartTask(ctx context.Context, id string, _ api.TaskRestart) (api.Task, error) {
 	if f.Silent {
 		<-ctx.Done()
 		return api.Task{}, ctx.Err()
@@ -103,10 +103,6 @@ func (f *Fake) RestartTask(ctx context.Context, id string) (api.Task, error) {
 		return []api.Task{t}, nil
 	}
 	return t, nil
-}
-
-func (f *Fake) RestartTaskWith(ctx context.Context, id string, _ api.TaskRestart) (api.Task, error) {
-	return f.RestartTask(ctx, id)
 }
 
 // MoveTask lets the task run on its new node at the next poll.

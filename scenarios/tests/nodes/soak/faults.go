@@ -258,7 +258,7 @@ func (inj *injector) wipe(ctx context.Context, nodes []*lab.Node, d time.Duratio
 		inj.learn()
 		if keep == nil {
 			if err := lab.Eventually(ctx, "the old node is removed", func() error {
-				_, err := n.Service().RemoveNode(ctx, string(was))
+				_, err := n.Service().RemoveNode(ctx, string(was), api.NodeRemoval{})
 				return err
 			}); err != nil {
 				return err
