@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
@@ -91,5 +90,5 @@ func (p *Peer) recallUnbanned(ctx context.Context) error {
 func (p *Peer) knowsAllMembers() bool {
 	synced := p.state.Table.EverSynced()
 	_, lost := p.state.Config.Dir.Lost()
-	return state.Get(p.state, func(c *core.Core) bool { return !lost && c.Phase.CheckReady() == nil && (synced || c.Table.Alone()) })
+	return p.state.Get(func(c *core.Core) bool { return !lost && c.Phase.CheckReady() == nil && (synced || c.Table.Alone()) })
 }

@@ -17,7 +17,7 @@ import (
 // openImages begins to transfer images from and to other nodes. It returns nil if the node has no tunnel, or no driver
 // with images.
 func openImages(s *state.State, t *tunnel.Tunnel) *images.Images {
-	d := state.DriverWith[runtime.ImageDriver](s)
+	d := s.DriverWith[runtime.ImageDriver]()
 	if t == nil || d == nil {
 		return nil
 	}

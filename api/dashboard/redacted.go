@@ -20,7 +20,7 @@ func (p *Page) withReader(ctx context.Context) context.Context {
 func readerOf(ctx context.Context) *redact.Reader { return ctx.Value(readerKey{}).(*redact.Reader) }
 
 // redacted returns a result of the service as the reader of the page may see it. Apply it exactly once, or hashes no longer match.
-func redacted[T any](ctx context.Context, result T) T { return redact.Apply(readerOf(ctx), result) }
+func redacted[T any](ctx context.Context, result T) T { return readerOf(ctx).Apply(result) }
 
 // fetch calls a method of the service, and redacts the result.
 func fetch[In, Out any](ctx context.Context, method func(context.Context, In) (Out, error), in In) (Out, error) {

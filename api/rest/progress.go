@@ -6,8 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-
-	"github.com/exitae337/orchestergo/api/internal/redact"
 )
 
 // maxLogEntry is the maximum size in bytes of a line in a JSON lines stream.
@@ -25,7 +23,7 @@ func writeProgress[T any](s *Server, w http.ResponseWriter, r *http.Request, do 
 		if err := out.begin(); err != nil {
 			return err
 		}
-		if err := json.NewEncoder(&out.buf).Encode(redact.Apply(readerOf(w), one)); err != nil {
+		if err := json.NewEncoder(&out.buf).Encode(readerOf(w).Apply(one)); err != nil {
 			return err
 		}
 		return out.flush()

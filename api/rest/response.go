@@ -20,7 +20,7 @@ func writeJSON(w http.ResponseWriter, status int, v any) error {
 	if list := reflect.ValueOf(v); list.Kind() == reflect.Slice && list.IsNil() {
 		v = []any{}
 	}
-	return writeBody(w, mediaJSON, status, redact.Apply(readerOf(w), v))
+	return writeBody(w, mediaJSON, status, readerOf(w).Apply(v))
 }
 
 // writeBody writes v as a JSON response. It encodes v first, so that an encoding failure can still get an error response.

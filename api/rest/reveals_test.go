@@ -101,11 +101,11 @@ func TestEveryResponseFieldIsClassified(t *testing.T) {
 		fillStrings(filled.Elem(), "", sampleOf)
 		stored := text(filled.Interface())
 
-		shown := text(redact.Apply(stranger, filled.Interface()))
+		shown := text(stranger.Apply(filled.Interface()))
 		if before, _, leaks := strings.Cut(shown, marker); leaks {
 			t.Errorf("%s shows a hidden value to another project, after %s", rt.ID, before[max(0, len(before)-80):])
 		}
-		equal(t, rt.ID+" for an admin, afterwards", text(redact.Apply(admin, filled.Interface())), stored)
+		equal(t, rt.ID+" for an admin, afterwards", text(admin.Apply(filled.Interface())), stored)
 	}
 	if len(unused) > 0 {
 		t.Errorf("%s lists fields that no response has: %v", revealsFile, slices.Sorted(maps.Keys(unused)))

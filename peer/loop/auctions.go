@@ -43,7 +43,7 @@ func (l *Loop) openAuctions() {
 
 // mayAnswer reports whether it is still worth waiting for a node's answer to an award.
 func (l *Loop) mayAnswer(id api.NodeID) bool {
-	return state.Get(l.state, func(c *core.Core) bool { return c.Peers.IsResponsive(id, time.Now()) })
+	return l.state.Get(func(c *core.Core) bool { return c.Peers.IsResponsive(id, time.Now()) })
 }
 
 // protocolsOf returns the protocol versions that a node advertises in gossip. If they are unknown, it assumes this node's own versions.
@@ -79,7 +79,7 @@ func (l *Loop) search(ctx context.Context, auction action.Auction, request core.
 	const dry = false
 	result := l.volumes.Search(ctx, request, dry)
 
-	adoptions := state.Get(l.state, func(c *core.Core) []core.Adoption { return c.Auctioneer.Adoptions(auction, result, time.Now()) })
+	adoptions := l.state.Get(func(c *core.Core) []core.Adoption { return c.Auctioneer.Adoptions(auction, result, time.Now()) })
 	for _, adoption := range adoptions {
 		l.volumes.AdoptFound(ctx, adoption)
 	}
@@ -211,7 +211,7 @@ func (l *Loop) persistAward(ctx context.Context, job string, winner api.NodeID, 
 // awaitDisks waits until enough nodes have stored the given records to safely place a task that runs at most once. It
 // returns a refusal if too few nodes confirm the write.
 func (l *Loop) awaitDisks(ctx context.Context, keys ...string) *api.Refusal {
-	wanted := state.Get(l.state, func(c *core.Core) int { return c.Peers.AwardDisks(time.Now()) })
+	wanted := l.state.Get(func(c *core.Core) int { return c.Peers.AwardDisks(time.Now()) })
 	ack, err := l.state.Table.CountDisks(ctx, wanted, keys...)
 	if err == nil && ack.Disks >= wanted {
 		return nil
@@ -319,7 +319,7 @@ func (l *Loop) acceptSlots(ctx context.Context, auctioneer api.NodeID, award bid
 
 // hasPorts reports whether a job publishes ports.
 func (l *Loop) hasPorts(job string) bool {
-	return state.Get(l.state, func(c *core.Core) bool {
+	return l.state.Get(func(c *core.Core) bool {
 		j := c.Table.Job(job)
 		return j != nil && len(j.Spec.Ports) > 0
 	})
@@ -387,7 +387,7 @@ func (l *Loop) storeAccepted(ctx context.Context, records []gossip.Record) {
 
 // storeBatch writes the records to the table together, and waits until they are on disk.
 func (l *Loop) storeBatch(ctx context.Context, records []gossip.Record) error {
-	delay := state.Get(l.state, func(c *core.Core) time.Duration { return c.SendDelay(records...) })
+	delay := l.state.Get(func(c *core.Core) time.Duration { return c.SendDelay(records...) })
 	waitForDisk, err := l.state.Table.Post(delay, records...)
 	if err != nil {
 		return err

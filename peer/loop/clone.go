@@ -134,7 +134,7 @@ func (l *Loop) markAsClone(verdict cloneVerdict) bool {
 // stopCloned stops the containers that must not run because this agent is a clone, or its node is banned. The same tasks may also be
 // running on another host. The stopped containers are kept, with their logs and volumes.
 func (l *Loop) stopCloned(ctx context.Context) {
-	containers := state.Get(l.state, func(c *core.Core) []action.Container { return c.CloneCheck.ContainersToStop() })
+	containers := l.state.Get(func(c *core.Core) []action.Container { return c.CloneCheck.ContainersToStop() })
 	containers = slices.DeleteFunc(containers, l.belongsToOriginal)
 
 	var stopping sync.WaitGroup

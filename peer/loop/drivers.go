@@ -125,7 +125,7 @@ func (l *Loop) reportListings(listings []driverListing, began time.Time) {
 
 // recheckIfUnexpected triggers a health check if a healthy driver failed to list its containers, or a faulty one succeeded.
 func (l *Loop) recheckIfUnexpected(listing driverListing) {
-	healthy := state.Get(l.state, func(c *core.Core) bool { return c.Machine.CheckFault(listing.driver) == "" })
+	healthy := l.state.Get(func(c *core.Core) bool { return c.Machine.CheckFault(listing.driver) == "" })
 
 	if healthy && listing.err != nil {
 		l.log.WithError(listing.err).WithField("driver", listing.driver).Warn("failed to list containers")

@@ -80,7 +80,7 @@ func (w *worker) cleanUpHost(ctx context.Context) error {
 
 	w.volumes.DropViews(ctx)
 
-	driver := state.DriverWith[runtime.NetworkDriver](w.state)
+	driver := w.state.DriverWith[runtime.NetworkDriver]()
 	if driver == nil {
 		return nil
 	}

@@ -41,7 +41,7 @@ func (l *Loop) watchLeftovers(ctx context.Context) error {
 
 // reapLeftovers stops the containers that dead nodes have left on this host. It returns the time spent listing containers.
 func (l *Loop) reapLeftovers(ctx context.Context) time.Duration {
-	anyLeftovers := state.Get(l.state, func(c *core.Core) bool { return c.AnyLeftovers(time.Now()) })
+	anyLeftovers := l.state.Get(func(c *core.Core) bool { return c.AnyLeftovers(time.Now()) })
 	if !anyLeftovers {
 		return 0
 	}
@@ -78,7 +78,7 @@ func (l *Loop) listSiblings(ctx context.Context, driver string, reaper runtime.R
 
 // stopIfLeftover stops another node's container on this host, if that node is dead and the container is no longer needed.
 func (l *Loop) stopIfLeftover(ctx context.Context, reaper runtime.Reaper, container runtime.Container) {
-	why := state.Get(l.state, func(c *core.Core) *reason.Reason { return c.WhyLeftover(container, time.Now()) })
+	why := l.state.Get(func(c *core.Core) *reason.Reason { return c.WhyLeftover(container, time.Now()) })
 	if why == nil {
 		return
 	}

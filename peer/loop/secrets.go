@@ -7,7 +7,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -35,7 +34,7 @@ func (l *Loop) unseal(e *effect.Unseal) error {
 // unreadable.
 func (l *Loop) registryCredentials(registry string) (api.Login, bool) {
 	name := api.LoginPrefix + registry
-	sealed := state.Get(l.state, func(c *core.Core) []record.SealedValue { return c.Table.SealedValues(name) })
+	sealed := l.state.Get(func(c *core.Core) []record.SealedValue { return c.Table.SealedValues(name) })
 	if len(sealed) == 0 {
 		return api.Login{}, false
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/identity"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime/util/atomicfile"
 )
 
@@ -89,7 +88,7 @@ func (l *Loop) beginSaveHistories(c *core.Core) func(context.Context) {
 
 // saveHistory writes the earlier versions of one job to disk, or deletes its file if there are none.
 func (l *Loop) saveHistory(job string) error {
-	history := state.Get(l.state, func(c *core.Core) index.Replaced { return c.Table.History(job) })
+	history := l.state.Get(func(c *core.Core) index.Replaced { return c.Table.History(job) })
 	path := l.historyPath(job)
 	if len(history) == 0 {
 		return atomicfile.Wipe(path)

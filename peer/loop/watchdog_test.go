@@ -45,7 +45,7 @@ func watchdogCalls(t *testing.T, others, overloaded bool, slow, after time.Durat
 	if others {
 		go func() {
 			for ctx.Err() == nil {
-				_ = state.Get(s, func(c *core.Core) error { return c.Phase.CheckReady() })
+				_ = s.Get(func(c *core.Core) error { return c.Phase.CheckReady() })
 				time.Sleep(3 * time.Second)
 			}
 		}()

@@ -35,7 +35,7 @@ type imageSearch struct {
 
 // newImageSearch returns the search of a node. It finds nothing if transfers is nil.
 func newImageSearch(s *state.State, transfers *images.Images) *imageSearch {
-	d := state.DriverWith[runtime.ImageDriver](s)
+	d := s.DriverWith[runtime.ImageDriver]()
 	if d == nil || transfers == nil {
 		return &imageSearch{}
 	}

@@ -75,7 +75,7 @@ func (m *machine) look(w *world.World) []alerts.Condition {
 	if reload.HasFailed(m.state.Config.Dir.Path) {
 		found = append(found, alerts.Condition{Fact: alerts.FailedReload{}})
 	}
-	if d := state.DriverWith[runtime.LimitDriver](m.state); d != nil && d.DropsMemoryLimits() {
+	if d := m.state.DriverWith[runtime.LimitDriver](); d != nil && d.DropsMemoryLimits() {
 		found = append(found, alerts.NoMemoryLimit(w)...)
 	}
 	m.last = alerts.PrepareConditions(m.last, found, w.Now)
@@ -84,7 +84,7 @@ func (m *machine) look(w *world.World) []alerts.Condition {
 
 // lowDisks returns the conditions of the disk with the data directory, and of the other disks that the driver fills.
 func (m *machine) lowDisks(data world.Disk, now time.Time) []alerts.Condition {
-	if d := state.DriverWith[runtime.DiskDriver](m.state); d != nil && (len(m.dirs) == 0 || now.Sub(m.dirsAt) >= dirsEvery) {
+	if d := m.state.DriverWith[runtime.DiskDriver](); d != nil && (len(m.dirs) == 0 || now.Sub(m.dirsAt) >= dirsEvery) {
 		if dirs := d.Dirs(); len(dirs) > 0 {
 			m.dirs, m.dirsAt = dirs, now
 		}

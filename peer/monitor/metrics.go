@@ -12,7 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/monitor/metrics"
 	"github.com/exitae337/orchestergo/peer/rpc"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
@@ -120,7 +119,7 @@ func (m *Monitor) jobsHere(w *world.World) (out []metrics.JobOnNode) {
 func (m *Monitor) disks() map[string]disk.Room {
 	rooms := map[string]disk.Room{}
 	rooms[alerts.DataDisk], _ = disk.RoomAt(m.cfg.Dir.Path)
-	if d := state.DriverWith[runtime.DiskDriver](m.state); d != nil {
+	if d := m.state.DriverWith[runtime.DiskDriver](); d != nil {
 		for _, dir := range d.Dirs() {
 			rooms[dir], _ = disk.RoomAt(dir)
 		}

@@ -8,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
@@ -131,7 +130,7 @@ func (m *Monitor) sample(ctx context.Context) time.Duration {
 	}
 
 	// After a fault, the tasks that are missing would count as other programs.
-	engine := state.DriverWith[runtime.RemoteDriver](m.state)
+	engine := m.state.DriverWith[runtime.RemoteDriver]()
 	isRemote := engine != nil && engine.IsRemote()
 	if fault == nil && m.cfg.Proc != nil && !isRemote {
 		memory.Total, memory.Available = MachineMemory(m.cfg.Proc)

@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/rpc"
-	"github.com/exitae337/orchestergo/peer/state"
 )
 
 // versionsWait is how long nodes have to send their counts. A deploy waits for them, and must not wait for a node that has just died.
@@ -21,7 +20,7 @@ func (m *Monitor) versionStats(ctx context.Context, w *world.World, f api.StatsF
 	defer cancel()
 
 	list := func(resp rpc.VersionStatsResponse) []api.VersionStats { return resp.Versions }
-	for _, v := range state.ListFromAll(ctx, m.state, rpc.VersionStats, req, list) {
+	for _, v := range m.state.ListFromAll(ctx, rpc.VersionStats, req, list) {
 		j := w.Job(v.Job)
 		if j == nil || !selects(f, api.TaskStats{Job: v.Job, Project: j.Spec.Project()}) {
 			continue

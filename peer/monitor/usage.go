@@ -12,7 +12,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/rpc"
-	"github.com/exitae337/orchestergo/peer/state"
 )
 
 // usageWait is how long the nodes have to say what they use. Whoever asks wants to see the others at once.
@@ -22,7 +21,7 @@ const usageWait = 500 * time.Millisecond
 func (m *Monitor) Usage(ctx context.Context) ([]api.Usage, error) {
 	ctx, cancel := context.WithTimeout(ctx, usageWait)
 	defer cancel()
-	all := state.ListFromAll(ctx, m.state, rpc.Usage, rpc.Empty{}, func(resp rpc.UsageResponse) []api.Usage {
+	all := m.state.ListFromAll(ctx, rpc.Usage, rpc.Empty{}, func(resp rpc.UsageResponse) []api.Usage {
 		if resp.Usage == nil {
 			return nil
 		}

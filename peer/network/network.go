@@ -124,7 +124,7 @@ func (n *Network) meshConfig() mesh.Config {
 
 		DefaultHostIP: n.state.PublishOn,
 	}
-	if d := state.DriverWith[runtime.NetworkDriver](n.state); d != nil {
+	if d := n.state.DriverWith[runtime.NetworkDriver](); d != nil {
 		cfg.OpenGateway = func(ctx context.Context) (runtime.Gateway, error) {
 			defer n.TasksChanged()
 			return d.OpenNetwork(ctx)

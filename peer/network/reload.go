@@ -15,7 +15,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/reload"
 	"github.com/exitae337/orchestergo/peer/rpc"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
@@ -92,7 +91,7 @@ func (n *Network) takeOver(ctx context.Context) error {
 
 // canServe reports whether this node is ready, and reaches its own tasks and that many other nodes.
 func (n *Network) canServe(peers int) bool {
-	ready := state.Get(n.state, func(c *core.Core) bool { return c.Phase.CheckReady() == nil && !c.Machine.Listing().At.IsZero() })
+	ready := n.state.Get(func(c *core.Core) bool { return c.Phase.CheckReady() == nil && !c.Machine.Listing().At.IsZero() })
 	return ready && n.mesh.CanDial() && n.ConnectedPeers() >= peers
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/rpc"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -21,7 +20,7 @@ const composePerFrame = 50
 // NodeCompose lists the containers of docker compose on a node, see api.Service.
 func (rq *Requests) NodeCompose(ctx context.Context, id string) ([]api.ComposeContainer, error) {
 	list := func(resp rpc.ComposeResponse) []api.ComposeContainer { return resp.Containers }
-	return state.ListFrom(ctx, rq.state, id, rpc.Compose.Allow(composeWait), list)
+	return rq.state.ListFrom(ctx, id, rpc.Compose.Allow(composeWait), list)
 }
 
 // serveCompose sends the containers that docker compose has on this machine.

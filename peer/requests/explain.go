@@ -237,7 +237,7 @@ func (rq *Requests) serveAuctions(_ context.Context, req rpc.SlotRequest) (resp 
 // those whose records live nodes still have.
 func (rq *Requests) earlierAuctionRecord(ctx context.Context, t api.Task, back int) (api.Sheet, error) {
 	req := rpc.SlotRequest{Job: t.Job, Incarnation: t.Life, Slot: t.Index}
-	all := state.ListFromAll(ctx, rq.state, rpc.Auctions, req, func(resp rpc.AuctionsResponse) []rpc.AuctionRef { return resp.Auctions })
+	all := rq.state.ListFromAll(ctx, rpc.Auctions, req, func(resp rpc.AuctionsResponse) []rpc.AuctionRef { return resp.Auctions })
 	slices.SortFunc(all, func(a, b rpc.AuctionRef) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.ID, b.ID)) })
 	// If the record of the last auction is gone, last is -1, since all others are earlier.
 	last := slices.IndexFunc(all, func(h rpc.AuctionRef) bool { return h.ID == t.Auction })

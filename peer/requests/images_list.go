@@ -79,7 +79,7 @@ func hasOldTasks(w *world.World, j *record.Job) bool {
 
 // askRegistry returns the digest that the registry has for the tag of an image.
 func (il *ImageLister) askRegistry(ctx context.Context, image string) (string, error) {
-	d := state.DriverWith[runtime.CatalogDriver](il.state)
+	d := il.state.DriverWith[runtime.CatalogDriver]()
 	if d == nil {
 		return "", fmt.Errorf("node %s does not run containers; connect to a node that does", il.state.Config.Name)
 	}
@@ -139,7 +139,7 @@ func (il *ImageLister) imagesOf(ctx context.Context, n *world.Node, name string)
 func (il *ImageLister) serveImages(
 	ctx context.Context, _ rpc.Empty, send func(rpc.ImagesResponse) error,
 ) (last rpc.ImagesResponse, _ error) {
-	d := state.DriverWith[runtime.CatalogDriver](il.state)
+	d := il.state.DriverWith[runtime.CatalogDriver]()
 	if d == nil {
 		return last, nil
 	}

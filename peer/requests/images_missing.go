@@ -11,7 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/images"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -65,7 +64,7 @@ func (rq *Requests) searchImages(ctx context.Context, specs []*api.Job, without 
 // searchUntilDone looks for the images of specs. The function that it returns lists those of one of them that no live node has, and no
 // registry gives. What the node without has does not count; it may be "".
 func (rq *Requests) searchUntilDone(ctx context.Context, specs []*api.Job, without api.NodeID) (func(*api.Job) []string, error) {
-	d := state.DriverWith[runtime.ImageDriver](rq.state)
+	d := rq.state.DriverWith[runtime.ImageDriver]()
 	if d == nil || rq.parts.Images == nil {
 		return nil, api.Errorf(api.NotSupported, "node %s does not run containers", rq.cfg.Name)
 	}

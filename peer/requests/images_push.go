@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -24,7 +23,7 @@ func (rq *Requests) PushImage(ctx context.Context, push api.ImagePush, each func
 	if err := rq.Ready(ctx); err != nil {
 		return err
 	}
-	d := state.DriverWith[runtime.ImageDriver](rq.state)
+	d := rq.state.DriverWith[runtime.ImageDriver]()
 	if d == nil || rq.parts.Images == nil {
 		return api.Errorf(api.NotSupported, "node %s does not run containers", rq.cfg.Name)
 	}
@@ -80,7 +79,7 @@ func (rq *Requests) PushImage(ctx context.Context, push api.ImagePush, each func
 
 // CountImageLayers returns how many layers of an image the engine of this node has, see api.Service.
 func (rq *Requests) CountImageLayers(ctx context.Context, image api.ImageLayers) (api.PresentLayers, error) {
-	d := state.DriverWith[runtime.ImageDriver](rq.state)
+	d := rq.state.DriverWith[runtime.ImageDriver]()
 	if d == nil {
 		return api.PresentLayers{}, api.Errorf(api.NotSupported, "node %s does not run containers", rq.cfg.Name)
 	}
@@ -97,7 +96,7 @@ func (rq *Requests) LoadImage(ctx context.Context, load api.ImageLoad, archive i
 	if err := rq.Ready(ctx); err != nil {
 		return err
 	}
-	if state.DriverWith[runtime.ImageDriver](rq.state) == nil || rq.parts.Images == nil {
+	if rq.state.DriverWith[runtime.ImageDriver]() == nil || rq.parts.Images == nil {
 		return api.Errorf(api.NotSupported, "node %s does not run containers", rq.cfg.Name).WithHint("connect to a node that runs containers")
 	}
 	if err := rq.parts.Images.Load(ctx, load, archive); err != nil {
@@ -131,7 +130,7 @@ func (rq *Requests) pushTo(ctx context.Context, n api.Node, name string, image r
 	if err != nil || n.Status == api.NodeFailed {
 		return fmt.Errorf("node %s is unreachable", n.Name)
 	}
-	if !slices.Contains(n.Drivers, state.DriverWith[runtime.ImageDriver](rq.state).Name()) {
+	if !slices.Contains(n.Drivers, rq.state.DriverWith[runtime.ImageDriver]().Name()) {
 		return fmt.Errorf("node %s has no working container engine", n.Name)
 	}
 	return rq.parts.Images.Push(ctx, pid, name, image, tell)

@@ -23,7 +23,7 @@ const (
 // NodeContainers lists the containers of a node, see api.Service.
 func (rq *Requests) NodeContainers(ctx context.Context, id string) ([]api.Container, error) {
 	list := func(resp rpc.ContainersResponse) []api.Container { return resp.Containers }
-	return state.ListFrom(ctx, rq.state, id, rpc.Containers.Allow(state.EngineWait), list)
+	return rq.state.ListFrom(ctx, id, rpc.Containers.Allow(state.EngineWait), list)
 }
 
 // NodeDigest returns the digest of a node's table, see api.Service.
@@ -38,7 +38,7 @@ func (rq *Requests) NodeDigest(ctx context.Context, id string) (api.Digest, erro
 
 // NodeView lists the nodes as one of them sees them, see api.Service.
 func (rq *Requests) NodeView(ctx context.Context, id string) ([]api.Node, error) {
-	return state.ListFrom(ctx, rq.state, id, rpc.Nodes, func(resp rpc.NodesResponse) []api.Node { return resp.Nodes })
+	return rq.state.ListFrom(ctx, id, rpc.Nodes, func(resp rpc.NodesResponse) []api.Node { return resp.Nodes })
 }
 
 // serveNodes sends the nodes as this one sees them.

@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/gossip/replica"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/state"
 )
 
 // LookUp brings the named objects up to date, see consistency.Node. It skips invalid names.
@@ -33,7 +32,7 @@ func (rq *Requests) LookUpTokens(ctx context.Context) { rq.state.LookUpTokens(ct
 
 // RemovedJob returns the specification in a job's tombstone, see consistency.Node.
 func (rq *Requests) RemovedJob(name string) (api.Job, bool) {
-	job := state.Get(rq.state, func(c *core.Core) *record.Job { return c.Table.Job(name) })
+	job := rq.state.Get(func(c *core.Core) *record.Job { return c.Table.Job(name) })
 	if job == nil || !job.Removed {
 		return api.Job{}, false
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/status"
-	"github.com/exitae337/orchestergo/peer/state"
 )
 
 // maxTrialTime is how long a dry run holds one auction after another. It then places the remaining tasks in a single one.
@@ -54,7 +53,7 @@ func (rq *Requests) holdTrial(ctx context.Context, job api.Job, trial *core.Tria
 		}
 
 		atOnce := time.Since(began) >= limit
-		lot := state.Get(rq.state, func(c *core.Core) bidding.Lot { return c.Auctioneer.NextTrialLot(trial, atOnce, time.Now()) })
+		lot := rq.state.Get(func(c *core.Core) bidding.Lot { return c.Auctioneer.NextTrialLot(trial, atOnce, time.Now()) })
 		narrow(&lot)
 		result, auction := rq.parts.Auctioneer.Hold(ctx, lot)
 		if job.Plan.Auction == nil {

@@ -6,12 +6,11 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/change"
 	"github.com/exitae337/orchestergo/peer/rpc"
-	"github.com/exitae337/orchestergo/peer/state"
 )
 
 // NodeAsides lists the jobs that a node has quarantined, see api.Service.
 func (rq *Requests) NodeAsides(ctx context.Context, id string) ([]api.Aside, error) {
-	return state.ListFrom(ctx, rq.state, id, rpc.ListQuarantined, func(resp rpc.QuarantinedResponse) []api.Aside { return resp.Jobs })
+	return rq.state.ListFrom(ctx, id, rpc.ListQuarantined, func(resp rpc.QuarantinedResponse) []api.Aside { return resp.Jobs })
 }
 
 // Restore asks a node to create a job again that it has quarantined, see api.Service.

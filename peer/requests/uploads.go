@@ -10,7 +10,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/rpc"
-	"github.com/exitae337/orchestergo/peer/state"
 )
 
 // Every token can read the names of uploaded directories. So a deploy token proves that it has the files by uploading them, unless its
@@ -60,7 +59,7 @@ func (rq *Requests) mayUseImage(ctx context.Context, image string) bool {
 
 	// The client may have uploaded to another node.
 	found := func(resp rpc.UploadResponse) []bool { return []bool{resp.Found} }
-	return slices.Contains(state.ListFromAll(ctx, rq.state, rpc.FindUpload, upload, found), true)
+	return slices.Contains(rq.state.ListFromAll(ctx, rpc.FindUpload, upload, found), true)
 }
 
 // checkUploads returns a Forbidden error if the job runs or mounts an uploaded directory that the caller may not use.

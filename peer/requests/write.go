@@ -17,7 +17,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/rpc"
-	"github.com/exitae337/orchestergo/peer/state"
 )
 
 // Submit creates a job, see api.Service.
@@ -122,7 +121,7 @@ func (rq *Requests) beginPlan(ctx context.Context, spec api.Job, create bool, o 
 	}
 
 	// Search only now that the caller is known to have the right to write the job.
-	request := state.Get(rq.state, func(c *core.Core) *core.SearchRequest { return c.Auctioneer.SearchFor(job, time.Now()) })
+	request := rq.state.Get(func(c *core.Core) *core.SearchRequest { return c.Auctioneer.SearchFor(job, time.Now()) })
 	if request != nil {
 		const dry = true
 		result := rq.parts.Search(ctx, *request, dry)
@@ -173,7 +172,7 @@ func (rq *Requests) withFound(ctx context.Context, ch change.Change, spec api.Jo
 	}
 	if names := rq.state.View().UnknownVolumes(spec); len(names) > 0 {
 		volumesIn := func(resp rpc.VolumesResponse) []api.VolumeCopy { return resp.Volumes }
-		for _, v := range state.ListFromAll(ctx, rq.state, rpc.FindVolumes, rpc.VolumesRequest{Volumes: names}, volumesIn) {
+		for _, v := range rq.state.ListFromAll(ctx, rpc.FindVolumes, rpc.VolumesRequest{Volumes: names}, volumesIn) {
 			ch.UnrecordedVolumes = append(ch.UnrecordedVolumes, v.Name)
 		}
 	}

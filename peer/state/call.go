@@ -10,7 +10,7 @@ import (
 )
 
 // ListFrom calls the node of that id or name with an empty request, and joins the lists in its responses.
-func ListFrom[Req, Resp, T any](ctx context.Context, s *State, name string, op rpc.Op[Req, Resp], list func(Resp) []T) ([]T, error) {
+func (s *State) ListFrom[Req, Resp, T any](ctx context.Context, name string, op rpc.Op[Req, Resp], list func(Resp) []T) ([]T, error) {
 	n, err := status.FindNode(s.View(), name)
 	if err != nil {
 		return nil, err
@@ -26,15 +26,15 @@ func ListFrom[Req, Resp, T any](ctx context.Context, s *State, name string, op r
 
 // ListFromAll calls all live nodes at the same time, this one included, and joins the lists in their responses in any order. The lists
 // of nodes that do not respond are missing.
-func ListFromAll[Req, Resp, T any](ctx context.Context, s *State, op rpc.Op[Req, Resp], req Req, list func(Resp) []T) []T {
-	out, _ := CollectFromAll(ctx, s, op, req, list) // the failure is logged
+func (s *State) ListFromAll[Req, Resp, T any](ctx context.Context, op rpc.Op[Req, Resp], req Req, list func(Resp) []T) []T {
+	out, _ := s.CollectFromAll(ctx, op, req, list) // the failure is logged
 	return out
 }
 
-// CollectFromAll is [ListFromAll] for callers that must know whether the list is complete. It also returns the error of a node that has
+// CollectFromAll is [State.ListFromAll] for callers that must know whether the list is complete. It also returns the error of a node that has
 // failed.
-func CollectFromAll[Req, Resp, T any](
-	ctx context.Context, s *State, op rpc.Op[Req, Resp], req Req, list func(Resp) []T,
+func (s *State) CollectFromAll[Req, Resp, T any](
+	ctx context.Context, op rpc.Op[Req, Resp], req Req, list func(Resp) []T,
 ) (out []T, failure error) {
 	var mu sync.Mutex // guards the results
 	var calls sync.WaitGroup

@@ -70,7 +70,7 @@ func (s *State) Read(f func(*core.Core)) {
 }
 
 // Get is [State.Read] for a function with one result, which it returns.
-func Get[T any](s *State, f func(*core.Core) T) (v T) {
+func (s *State) Get[T any](f func(*core.Core) T) (v T) {
 	s.Read(func(c *core.Core) { v = f(c) })
 	return v
 }
@@ -164,5 +164,5 @@ func (s *State) HandlePutError(r gossip.Record, err error) {
 
 // Listing returns the last list of this node's containers. It must not be changed.
 func (s *State) Listing() action.Listing {
-	return Get(s, func(c *core.Core) action.Listing { return c.Machine.Listing() })
+	return s.Get(func(c *core.Core) action.Listing { return c.Machine.Listing() })
 }

@@ -49,7 +49,7 @@ func (s *State) diskCounts(recs []gossip.Record) bool {
 // so the nodes that know of the first run can also refuse an award that goes to another node.
 func (s *State) wouldRunTwice(r gossip.Record) bool {
 	name, isJob := strings.CutPrefix(r.Key, record.JobPrefix)
-	return isJob && Get(s, func(c *core.Core) bool { return c.Table.Job(name).WouldRunTwice() })
+	return isJob && s.Get(func(c *core.Core) bool { return c.Table.Job(name).WouldRunTwice() })
 }
 
 // WatchDisk keeps telling the core how much room the disk has and whether it works, until ctx ends.

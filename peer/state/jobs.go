@@ -173,7 +173,7 @@ func (w *jobWrite) startsAtMostOnce() bool {
 // pollRecorders fetches an at-most-once job from as many nodes as must record its start, or fails with [api.TooFewNodes]. A node that
 // reaches fewer could start the job only later, and cannot tell whether the others have already run it for the same request.
 func (s *State) pollRecorders(ctx context.Context, name string) error {
-	wanted := Get(s, func(c *core.Core) int { return c.Peers.AwardDisks(time.Now()) })
+	wanted := s.Get(func(c *core.Core) int { return c.Peers.AwardDisks(time.Now()) })
 	responded := s.Table.Poll(ctx, record.JobTopic(name), wanted)
 	if responded >= wanted {
 		return nil

@@ -78,7 +78,7 @@ func (s *State) whyUnordered(lookup *replica.Lookup) consistency.Reason {
 	case lookup.Disputed:
 		return consistency.Membership
 	}
-	return Get(s, func(c *core.Core) consistency.Reason { return c.Peers.WhyUnordered() })
+	return s.Get(func(c *core.Core) consistency.Reason { return c.Peers.WhyUnordered() })
 }
 
 // needsResync reports whether a lookup should be repeated, because this node has just stalled or started and no arbiter has told it
@@ -98,7 +98,7 @@ func (s *State) needsResync(lookup *replica.Lookup) bool {
 // isCatchingUp reports whether this node started or woke less than resyncWait ago, and has yet to sync with other members.
 func (s *State) isCatchingUp() bool {
 	now := time.Now()
-	since := Get(s, func(c *core.Core) time.Time { return c.Freshness.CatchingUpSince(now) })
+	since := s.Get(func(c *core.Core) time.Time { return c.Freshness.CatchingUpSince(now) })
 	return !since.IsZero() && now.Sub(since) < resyncWait
 }
 

@@ -16,12 +16,12 @@ import (
 // MissingDisk returns the mount point of the disk that should hold the host path if nothing is
 // mounted there, or "".
 func (s *State) MissingDisk(path string) string {
-	driver := DriverWith[runtime.MountDriver](s)
+	driver := s.DriverWith[runtime.MountDriver]()
 	if path == "" || driver == nil {
 		return ""
 	}
 
-	disks := Get(s, func(c *core.Core) policy.Disks { return c.Mounts.Disks() })
+	disks := s.Get(func(c *core.Core) policy.Disks { return c.Mounts.Disks() })
 	missing := disks.Missing(DiskPresence(driver))
 	if len(missing) == 0 {
 		return ""

@@ -29,7 +29,7 @@ func peerIDs[ID ~string](e *rpc.Endpoint, ids []ID) []peer.ID {
 // awaiting returns the nodes that wait for records which this node has just put into the table.
 func (s *State) awaiting(recs []gossip.Record) []peer.ID {
 	s.CatchUp(recs)
-	return peerIDs(s.RPC, Get(s, func(c *core.Core) []api.NodeID { return c.UrgentRecipients(recs) }))
+	return peerIDs(s.RPC, s.Get(func(c *core.Core) []api.NodeID { return c.UrgentRecipients(recs) }))
 }
 
 // tagsChanged is called when the tags of a node have changed. Other figures need no tick at once.

@@ -24,5 +24,5 @@ func (s *State) WriteSetting(ctx context.Context, prefix, what string, next func
 
 // memberCount is the table's callback for the number of members.
 func (s *State) memberCount() int {
-	return Get(s, func(c *core.Core) int { return c.Peers.CountMembers() })
+	return s.Get(func(c *core.Core) int { return c.Peers.CountMembers() })
 }

@@ -162,7 +162,7 @@ func newBoot() string {
 
 // Ready returns nil if the node takes requests, and otherwise why not.
 func (s *State) Ready() error {
-	return Get(s, func(c *core.Core) error { return c.Phase.CheckReady() })
+	return s.Get(func(c *core.Core) error { return c.Phase.CheckReady() })
 }
 
 // Wake has the loop tick at once. It never blocks.
@@ -177,7 +177,7 @@ func Signal(c chan<- struct{}) {
 }
 
 // DriverWith returns a driver of the node that implements the interface D, or nil.
-func DriverWith[D any](s *State) (found D) {
+func (s *State) DriverWith[D any]() (found D) {
 	for _, driver := range s.Drivers {
 		if d, ok := driver.(D); ok {
 			return d

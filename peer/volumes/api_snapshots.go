@@ -29,7 +29,7 @@ func (m *Manager) addSnapshots(ctx context.Context, name string, entries []api.V
 	}
 
 	req := rpc.VolumesRequest{Volumes: []string{name}}
-	reports := state.ListFromAll(ctx, m.state, rpc.ListSnapshots.Allow(extraTime), req, volumesIn)
+	reports := m.state.ListFromAll(ctx, rpc.ListSnapshots.Allow(extraTime), req, volumesIn)
 	w := m.state.View()
 	for i, entry := range entries {
 		if report := findEntry(reports, name, entry.Node); report != nil {

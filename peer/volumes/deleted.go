@@ -65,7 +65,7 @@ func (m *Manager) prepareTrash(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, state.EngineWait)
 	defer cancel()
 
-	err := m.NoteEngine(ctx, state.DriverWith[runtime.VolumeDriver](m.state))
+	err := m.NoteEngine(ctx, m.state.DriverWith[runtime.VolumeDriver]())
 	if disk.IsFull(err) {
 		return nil // the deletion is final anyway, and must free the space
 	}
@@ -192,7 +192,7 @@ func (m *Manager) fillFromTrash(ctx context.Context, entry *trash.Entry, volume 
 		}
 	}
 
-	driver := state.DriverWith[runtime.FilesDriver](m.state)
+	driver := m.state.DriverWith[runtime.FilesDriver]()
 	created, err := driver.MakeVolume(ctx, volume, entry.Incarnation)
 	if err != nil {
 		return err

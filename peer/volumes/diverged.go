@@ -14,7 +14,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/rpc"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/peer/state/events"
 	"github.com/exitae337/orchestergo/peer/volumes/aside"
 	"github.com/exitae337/orchestergo/runtime"
@@ -24,7 +23,7 @@ import (
 
 // divergedName returns the name for a new volume that will preserve the diverged data of the given volume.
 func (m *Manager) divergedName(volume string) string {
-	return state.Get(m.state, func(c *core.Core) string { return c.Volumes.AsideName(volume, time.Now()) })
+	return m.state.Get(func(c *core.Core) string { return c.Volumes.AsideName(volume, time.Now()) })
 }
 
 // recordDiverged writes the table record for a volume that was created to preserve diverged data.

@@ -13,7 +13,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -59,7 +58,7 @@ func (m *Manager) findVolume(ctx context.Context, name string, scanLimit int) (*
 
 // lookUpVolume asks the engine for a volume. It fails with [runtime.ErrNoVolume] if there is none.
 func (m *Manager) lookUpVolume(ctx context.Context, name string) (runtime.ExistingVolume, error) {
-	finder := state.DriverWith[runtime.VolumeFinder](m.state)
+	finder := m.state.DriverWith[runtime.VolumeFinder]()
 	if finder == nil {
 		return runtime.ExistingVolume{}, runtime.ErrNoVolume
 	}
@@ -68,7 +67,7 @@ func (m *Manager) lookUpVolume(ctx context.Context, name string) (runtime.Existi
 
 // describeContents fills in whether a found volume has files or a copy, and how old they are.
 func (m *Manager) describeContents(ctx context.Context, find *policy.Find, scanLimit int) error {
-	driver := state.DriverWith[runtime.FilesDriver](m.state)
+	driver := m.state.DriverWith[runtime.FilesDriver]()
 	if driver == nil {
 		return nil
 	}
@@ -155,7 +154,7 @@ func lastChange(dir string, limit int) time.Time {
 
 // hasNoFile reports whether the named volume contains nothing but directories. It returns false if the volume cannot be inspected.
 func (m *Manager) hasNoFile(ctx context.Context, name string) bool {
-	driver := state.DriverWith[runtime.FilesDriver](m.state)
+	driver := m.state.DriverWith[runtime.FilesDriver]()
 	if driver == nil {
 		return false
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/rpc"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
 	"github.com/exitae337/orchestergo/peer/volumes/trash"
 )
@@ -35,7 +34,7 @@ func (m *Manager) duplicateCopy(ctx context.Context, name string, forFailover bo
 
 	w := m.state.View()
 	var elsewhere []time.Time
-	for _, other := range state.ListFromAll(ctx, m.state, rpc.ListSnapshots, rpc.VolumesRequest{Volumes: []string{name}}, volumesIn) {
+	for _, other := range m.state.ListFromAll(ctx, rpc.ListSnapshots, rpc.VolumesRequest{Volumes: []string{name}}, volumesIn) {
 		engine := w.Node(other.Node).Engine()
 		if engine != w.Engine && w.Index.HasCopy(name, engine) {
 			elsewhere = append(elsewhere, other.Past...)

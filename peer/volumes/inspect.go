@@ -104,7 +104,7 @@ func (m *Manager) newInspector() *inspector {
 		}
 	}
 
-	if driver := state.DriverWith[runtime.VolumeDriver](m.state); driver != nil {
+	if driver := m.state.DriverWith[runtime.VolumeDriver](); driver != nil {
 		in.lostVolumes = driver.LostVolumes
 		in.checkAnonymous = m.checkAnonymousVolumes
 		in.findVolume = func(ctx context.Context, volume string) (*policy.Find, error) {
@@ -126,7 +126,7 @@ func (m *Manager) isCopyDamaged(ctx context.Context, volume string) (bool, error
 
 // writersOf returns the names of the running containers that may write to a volume.
 func (m *Manager) writersOf(ctx context.Context, volume string) ([]string, error) {
-	driver := state.DriverWith[runtime.FilesDriver](m.state)
+	driver := m.state.DriverWith[runtime.FilesDriver]()
 	files, err := driver.VolumeFiles(ctx, volume)
 	return files.Writers, err
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -47,7 +46,7 @@ func (m *Manager) checkAnonymousVolumes(ctx context.Context, w *world.World, las
 
 	next := anonymousCheck{nextQuery: time.Now().Add(queryInterval), stranded: stranded}
 	for _, volume := range stranded {
-		deleted, err := state.DriverWith[runtime.VolumeDriver](m.state).LostVolumes(ctx, []string{volume.Name})
+		deleted, err := m.state.DriverWith[runtime.VolumeDriver]().LostVolumes(ctx, []string{volume.Name})
 		if err != nil {
 			return last.conditions
 		}
@@ -83,7 +82,7 @@ func (m *Manager) anonymousConditions(ctx context.Context, w *world.World, stran
 		conditions = append(conditions, alerts.Condition{Fact: fact})
 	}
 
-	driver := state.DriverWith[runtime.VolumeDriver](m.state)
+	driver := m.state.DriverWith[runtime.VolumeDriver]()
 	anonymous, err := driver.TaskVolumes(ctx)
 	if err != nil {
 		return nil, err

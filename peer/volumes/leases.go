@@ -12,7 +12,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/rpc"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -77,7 +76,7 @@ func (m *Manager) serveLeaseRequests(ctx context.Context, req rpc.LeasesRequest)
 // lease tells the driver how long the given containers may keep running. At that deadline the driver's fence stops them, even if this agent
 // has died.
 func (m *Manager) lease(ctx context.Context, e action.Lease) error {
-	if d := state.DriverWith[runtime.Leaser](m.state); d != nil {
+	if d := m.state.DriverWith[runtime.Leaser](); d != nil {
 		return d.Lease(ctx, e.Containers, e.Until)
 	}
 	return nil

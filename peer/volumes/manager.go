@@ -76,7 +76,7 @@ type Manager struct {
 // New creates a node's Manager and registers its RPC handlers. The node's table must be open. Tests in virtual time may pass nil for
 // tunnels.
 func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
-	files := state.DriverWith[runtime.FilesDriver](s)
+	files := s.DriverWith[runtime.FilesDriver]()
 	m := &Manager{
 		state:   s,
 		cfg:     &s.Config,
@@ -85,7 +85,7 @@ func New(s *state.State, tunnels *tunnel.Tunnel, alerter Alerter) *Manager {
 		tunnels: tunnels,
 		canCopy: files != nil && tunnels != nil,
 	}
-	if state.DriverWith[runtime.EngineRenamer](s) != nil {
+	if s.DriverWith[runtime.EngineRenamer]() != nil {
 		s.Update(func(c *core.Core) { c.EngineCheck.EnableComparisons() })
 	}
 
@@ -131,7 +131,7 @@ func (m *Manager) setUpTransfers(driver runtime.FilesDriver, tunnels *tunnel.Tun
 
 	m.replicator = replicate.Open(replicate.Config{
 		Engine:      engine,
-		Freezer:     state.DriverWith[runtime.Freezer](m.state),
+		Freezer:     m.state.DriverWith[runtime.Freezer](),
 		Tunnel:      tunnels,
 		Prepare:     m.prepareForData,
 		Accepts:     m.acceptsCopy,

@@ -79,7 +79,7 @@ func (m *Manager) findMounts(ctx context.Context, e *effect.FindMounts) error {
 // findMissingDisks checks all disks that the node remembers. Until the next call, only the missing ones are polled.
 func (m *Manager) findMissingDisks() {
 	expected := m.mounted.Load()
-	if d := state.DriverWith[runtime.MountDriver](m.state); d != nil && expected != nil {
+	if d := m.state.DriverWith[runtime.MountDriver](); d != nil && expected != nil {
 		missing := (*expected)[core.NodeEntry].Disks.Missing(state.DiskPresence(d))
 		m.missing.Store(&missing)
 	}
@@ -131,7 +131,7 @@ func (m *Manager) saveMounts() error {
 // core's lock. It does no I/O if all data is on the root file system.
 func (m *Manager) Unmounted() []string {
 	expected := m.mounted.Load()
-	d := state.DriverWith[runtime.MountDriver](m.state)
+	d := m.state.DriverWith[runtime.MountDriver]()
 	if expected == nil || d == nil {
 		return nil
 	}
@@ -146,7 +146,7 @@ func (m *Manager) Unmounted() []string {
 // MountsBelow returns where file systems are mounted below the directories, for [core.Mounts.SetNested].
 func (m *Manager) MountsBelow(dirs []string) (points []string) {
 	for _, dir := range dirs {
-		if d := state.DriverWith[runtime.MountDriver](m.state); d != nil {
+		if d := m.state.DriverWith[runtime.MountDriver](); d != nil {
 			points = append(points, d.MountsBelow(dir)...)
 		}
 	}

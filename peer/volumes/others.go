@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/identity"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -18,7 +17,7 @@ import (
 // findClusterConflict checks whether another cluster on this node's container engine uses any of the mounts. It returns a description of
 // the first conflict, or nil if there is no conflict.
 func (m *Manager) findClusterConflict(ctx context.Context, mounts []api.Volume) (*reason.Reason, error) {
-	driver := state.DriverWith[runtime.SharedDriver](m.state)
+	driver := m.state.DriverWith[runtime.SharedDriver]()
 	exclusive := volumes.ExclusiveMounts(mounts)
 	if driver == nil || len(exclusive) == 0 {
 		return nil, nil
@@ -38,7 +37,7 @@ func (m *Manager) findClusterConflict(ctx context.Context, mounts []api.Volume) 
 			return nil, err
 		}
 
-		conflict := state.Get(m.state, func(c *core.Core) *reason.Reason {
+		conflict := m.state.Get(func(c *core.Core) *reason.Reason {
 			return c.Volumes.WhyUsedByOtherCluster(mount, others)
 		})
 		if conflict != nil {

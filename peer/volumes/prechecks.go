@@ -6,7 +6,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/peer/volumes/replicate"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -55,7 +54,7 @@ func (m *Manager) checkReplaceable(ctx context.Context, name string) error {
 		return nil
 	}
 
-	contents, err := m.contentsOf(ctx, state.DriverWith[runtime.VolumeDriver](m.state), api.NamedVolume(name, ""))
+	contents, err := m.contentsOf(ctx, m.state.DriverWith[runtime.VolumeDriver](), api.NamedVolume(name, ""))
 	if err != nil {
 		return err
 	}

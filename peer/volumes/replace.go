@@ -84,7 +84,7 @@ func (m *Manager) nodeForUnrecorded(ctx context.Context, name string, replace bo
 		}
 	}
 
-	withSiblings := state.Get(m.state, func(c *core.Core) api.NodeID { return c.Volumes.NodeOfSiblings(name, time.Now()) })
+	withSiblings := m.state.Get(func(c *core.Core) api.NodeID { return c.Volumes.NodeOfSiblings(name, time.Now()) })
 	return cmp.Or(withSiblings, m.state.ID), nil
 }
 
@@ -245,7 +245,7 @@ func (m *Manager) checkCreatable(ctx context.Context, volume api.Volume) error {
 		return api.Errorf(api.VolumeDiffers, "volume %s is missing, and had driver options", name).
 			WithHint("stop its jobs and create it first: orch volume create %s --node NODE", name)
 	}
-	return state.Get(m.state, func(c *core.Core) error { return c.Volumes.CheckRecreate(name, time.Now()) })
+	return m.state.Get(func(c *core.Core) error { return c.Volumes.CheckRecreate(name, time.Now()) })
 }
 
 // finishImports completes the volumes that an import was creating when the agent stopped. Their data had arrived in full.
@@ -312,7 +312,7 @@ func (m *Manager) checkDataReplaceable(ctx context.Context, name string, files r
 
 	return m.state.AskLoop(ctx, func(loop state.Executor) error {
 		loop.ListContainers(ctx)
-		return state.Get(m.state, func(c *core.Core) error { return c.Volumes.CheckHold(name, files.UserIDs, time.Now()) })
+		return m.state.Get(func(c *core.Core) error { return c.Volumes.CheckHold(name, files.UserIDs, time.Now()) })
 	})
 }
 

@@ -17,7 +17,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/rpc"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/peer/volumes/replicate"
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot"
 )
@@ -44,7 +43,7 @@ func (m *Manager) volumeInfo(volume string) replicate.VolumeInfo {
 		clusterPrefix = m.cfg.Secret.ClusterID() + " "
 	}
 
-	return state.Get(m.state, func(c *core.Core) replicate.VolumeInfo {
+	return m.state.Get(func(c *core.Core) replicate.VolumeInfo {
 		info := replicate.VolumeInfo{
 			Node:           m.cfg.Name,
 			Tenure:         clusterPrefix + c.Volumes.Term(volume),

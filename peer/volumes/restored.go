@@ -28,7 +28,7 @@ func (m *Manager) isRestored() bool {
 // checkFormerCluster keeps a cluster that was restored from a backup away from the original cluster's data. It fails if
 // the original still has running containers or an agent on this node's container engine, or if that cannot be determined.
 func (m *Manager) checkFormerCluster(ctx context.Context) error {
-	driver := state.DriverWith[runtime.SharedDriver](m.state)
+	driver := m.state.DriverWith[runtime.SharedDriver]()
 	originRecord, restored := m.state.Table.Get(record.OriginKey)
 	if driver == nil || !restored {
 		return nil
@@ -78,7 +78,7 @@ func (m *Manager) CheckJoin(ctx context.Context) error {
 
 // needsFirstSync reports whether this node is new, may share its engine with another cluster, and has no table yet.
 func (m *Manager) needsFirstSync() bool {
-	if state.DriverWith[runtime.SharedDriver](m.state) == nil {
+	if m.state.DriverWith[runtime.SharedDriver]() == nil {
 		return false
 	}
 	return !m.state.Table.EverSynced() && !m.isMember()
@@ -151,7 +151,7 @@ func (m *Manager) makeReplacement(
 	}
 
 	// Check the contents before creating anything, so that no task starts without its data.
-	err = state.Get(m.state, func(c *core.Core) error { return c.Volumes.CheckReplacement(volume.Source, contents) })
+	err = m.state.Get(func(c *core.Core) error { return c.Volumes.CheckReplacement(volume.Source, contents) })
 	if err != nil {
 		return runtime.Volume{}, contents, err
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/rpc"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/peer/volumes/paths"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -107,7 +106,7 @@ func (s *volumeSizes) finishMeasuring(sizes map[string]api.Bytes) {
 func (m *Manager) measureVolumes(ctx context.Context, names []string) map[string]api.Bytes {
 	sizes := map[string]api.Bytes{}
 	for _, name := range names {
-		files, err := state.DriverWith[runtime.FilesDriver](m.state).VolumeFiles(ctx, name)
+		files, err := m.state.DriverWith[runtime.FilesDriver]().VolumeFiles(ctx, name)
 		if err != nil {
 			continue
 		}

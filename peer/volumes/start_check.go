@@ -76,7 +76,7 @@ func (m *Manager) checkArrival(ctx context.Context, e *effect.CheckArrival) erro
 	ctx, cancel := context.WithTimeout(ctx, state.EngineWait)
 	defer cancel()
 
-	files, err := state.DriverWith[runtime.FilesDriver](m.state).VolumeFiles(ctx, e.Volume)
+	files, err := m.state.DriverWith[runtime.FilesDriver]().VolumeFiles(ctx, e.Volume)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/status"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/rpc"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
 	"github.com/exitae337/orchestergo/peer/volumes/trash"
 	"github.com/exitae337/orchestergo/runtime"
@@ -41,7 +40,7 @@ func (m *Manager) taskVolumes(ctx context.Context, name string, extraTime time.D
 		hasOtherName := func(entry api.VolumeCopy) bool { return entry.Name != name }
 		return slices.DeleteFunc(resp.Volumes, hasOtherName)
 	}
-	entries, err := state.CollectFromAll(ctx, m.state, rpc.TaskVolumes.Allow(extraTime), rpc.Empty{}, selectVolumes)
+	entries, err := m.state.CollectFromAll(ctx, rpc.TaskVolumes.Allow(extraTime), rpc.Empty{}, selectVolumes)
 
 	slices.SortFunc(entries, func(a, b api.VolumeCopy) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node))
@@ -51,7 +50,7 @@ func (m *Manager) taskVolumes(ctx context.Context, name string, extraTime time.D
 
 // serveTaskVolumes lists the anonymous volumes of this node's own tasks.
 func (m *Manager) serveTaskVolumes(ctx context.Context, _ rpc.Empty) (rpc.VolumesResponse, error) {
-	driver := state.DriverWith[runtime.VolumeDriver](m.state)
+	driver := m.state.DriverWith[runtime.VolumeDriver]()
 	if driver == nil {
 		return rpc.VolumesResponse{}, nil
 	}
@@ -118,7 +117,7 @@ func (m *Manager) serveRemoveTaskVolume(ctx context.Context, req rpc.RemoveVolum
 
 // containersMounting lists the containers of this node's tasks that mount an anonymous volume and have not exited.
 func (m *Manager) containersMounting(name string) (users []action.Container) {
-	listing := state.Get(m.state, func(c *core.Core) action.Listing { return c.Machine.Listing() })
+	listing := m.state.Get(func(c *core.Core) action.Listing { return c.Machine.Listing() })
 	isThisVolume := func(mount runtime.AnonymousMount) bool { return mount.Volume == name }
 	for _, container := range listing.Containers {
 		if container.State != runtime.Exited && slices.ContainsFunc(container.Anonymous, isThisVolume) {
@@ -150,7 +149,7 @@ func (m *Manager) deleteTaskVolume(ctx context.Context, volume api.VolumeCopy, p
 
 	remove := func() error {
 		if purge || !m.canCopy {
-			return state.DriverWith[runtime.VolumeDriver](m.state).RemoveTaskVolume(ctx, volume.Name)
+			return m.state.DriverWith[runtime.VolumeDriver]().RemoveTaskVolume(ctx, volume.Name)
 		}
 		if err := m.prepareTrash(ctx); err != nil {
 			return err
@@ -195,7 +194,7 @@ func (m *Manager) anonymousTrashEntry(ctx context.Context, volume api.VolumeCopy
 	}
 
 	// Only the engine still knows the job, which has usually been removed.
-	all, err := state.DriverWith[runtime.VolumeDriver](m.state).TaskVolumes(ctx)
+	all, err := m.state.DriverWith[runtime.VolumeDriver]().TaskVolumes(ctx)
 	if i := slices.IndexFunc(all, func(v runtime.TaskVolume) bool { return v.Name == volume.Name }); i >= 0 {
 		entry.Job = all[i].Job
 		entry.MountPath = all[i].Path

@@ -45,7 +45,7 @@ func (m *Manager) NoteEngine(ctx context.Context, driver runtime.VolumeDriver) e
 // executeVolume executes an effect that identifies the engine, or that finds, creates or deletes named volumes. Any results are stored in
 // the effect.
 func (m *Manager) executeVolume(ctx context.Context, e effect.Effect) error {
-	driver := state.DriverWith[runtime.VolumeDriver](m.state)
+	driver := m.state.DriverWith[runtime.VolumeDriver]()
 	if driver == nil {
 		return errNoVolumes
 	}
@@ -111,7 +111,7 @@ func (m *Manager) deleteVolume(ctx context.Context, driver runtime.VolumeDriver,
 // serveCreateVolume creates a named volume on this node, or adopts the volume if it already exists on the engine. It then writes the
 // volume's record.
 func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeRequest) (rpc.Empty, error) {
-	driver := state.DriverWith[runtime.VolumeDriver](m.state)
+	driver := m.state.DriverWith[runtime.VolumeDriver]()
 	if req.Volume == nil || driver == nil {
 		return rpc.Empty{}, api.Errorf(api.Invalid, "no driver on node %s supports named volumes", m.cfg.Name)
 	}
@@ -131,7 +131,7 @@ func (m *Manager) serveCreateVolume(ctx context.Context, req rpc.CreateVolumeReq
 	missing := len(lost) > 0
 	if missing {
 		// A new, empty volume must not take the place of a lost volume whose copies still have the data.
-		err := state.Get(m.state, func(c *core.Core) error { return c.Volumes.CheckRecreate(name, time.Now()) })
+		err := m.state.Get(func(c *core.Core) error { return c.Volumes.CheckRecreate(name, time.Now()) })
 		if err != nil {
 			return rpc.Empty{}, err
 		}
@@ -190,7 +190,7 @@ func (m *Manager) createOrAdopt(
 
 // serveFindVolumes reports which of the requested volumes exist on this node's engine.
 func (m *Manager) serveFindVolumes(ctx context.Context, req rpc.VolumesRequest) (rpc.VolumesResponse, error) {
-	driver := state.DriverWith[runtime.VolumeDriver](m.state)
+	driver := m.state.DriverWith[runtime.VolumeDriver]()
 	if driver == nil {
 		return rpc.VolumesResponse{}, nil
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // Apply returns a copy of a response as the reader may see it.
-func Apply[T any](r *Reader, response T) T {
+func (r *Reader) Apply[T any](response T) T {
 	r.walk(reflect.ValueOf(&response).Elem(), subject{})
 	return response
 }

@@ -60,7 +60,7 @@ func TestRemovedJobStaysInItsProject(t *testing.T) {
 	const failed = "post_start failed: sh exited with code 3: "
 	for want, who := range map[string]api.Token{failed + "output": owner, failed + api.Hidden: stranger} {
 		reader := redact.NewReader(t.Context(), removedJob{}, who, "key")
-		got := redact.Apply(reader, api.Event{Job: "blog-web", Message: failed + "output"})
+		got := reader.Apply(api.Event{Job: "blog-web", Message: failed + "output"})
 		if got.Message != want {
 			t.Errorf("projects %v: got %q, want %q", who.Projects, got.Message, want)
 		}
@@ -103,7 +103,7 @@ func TestOutputFollowsTheJob(t *testing.T) {
 		reader := redact.NewReader(t.Context(), oneJob{job: job}, owner, "key")
 		check := func(what, name string, life int64, want string) {
 			e := api.Event{Type: api.EventTaskUnhealthy, Job: name, Life: life, Message: "web.0@1 on n1: output"}
-			if got := redact.Apply(reader, e).Message; got != "web.0@1 on n1: "+want {
+			if got := reader.Apply(e).Message; got != "web.0@1 on n1: "+want {
 				t.Errorf("%s: got %q, want %s", what, got, want)
 			}
 		}
@@ -122,7 +122,7 @@ func TestOwnerGetsTheStoredSpecification(t *testing.T) {
 	job.ETag = "1-9c0ffee1"
 	job.Command = []string{"echo", "unhealthy: mount a, data: b"}
 	job.Volumes = []api.Volume{{Type: "image", Source: api.FilesImage + strings.Repeat("a", 20)}}
-	if got := redact.Apply(readerFor(t, owner), job); !reflect.DeepEqual(got, job) {
+	if got := readerFor(t, owner).Apply(job); !reflect.DeepEqual(got, job) {
 		t.Errorf("got %+v, want %+v", got, job)
 	}
 }
@@ -132,8 +132,8 @@ func TestUploadHasOneKeyedName(t *testing.T) {
 	job := blog()
 	job.Volumes = []api.Volume{{Type: "image", Source: api.FilesImage + image.Tag}}
 	for _, who := range []api.Token{admin, viewer, owner, stranger} {
-		tag := redact.Apply(readerFor(t, who), image).Tag
-		source := redact.Apply(readerFor(t, who), job).Volumes[0].Source
+		tag := readerFor(t, who).Apply(image).Tag
+		source := readerFor(t, who).Apply(job).Volumes[0].Source
 		if source != api.FilesImage+tag || (tag == image.Tag) != who.Has(job) {
 			t.Errorf("%s %v: got %s and %s, want one name, keyed unless the job is its own", who.Role, who.Projects, tag, source)
 		}
@@ -186,7 +186,7 @@ func TestEveryLabelIsClassified(t *testing.T) {
 		job := blog()
 		job.Labels["orch."+name] = "blog"
 		for _, who := range []api.Token{admin, viewer, owner, stranger} {
-			got := redact.Apply(readerFor(t, who), job).Labels["orch."+name] == "blog"
+			got := readerFor(t, who).Apply(job).Labels["orch."+name] == "blog"
 			if want := who.Has(job) || slices.Contains(publicLabels, name); got != want {
 				t.Errorf("%s %v sees the stored orch.%s: got %t, want %t", who.Role, who.Projects, name, got, want)
 			}
@@ -201,7 +201,7 @@ func BenchmarkApply(b *testing.B) {
 	var redacting time.Duration
 	for b.Loop() {
 		began := time.Now()
-		shown := redact.Apply(reader, tasks)
+		shown := reader.Apply(tasks)
 		redacting += time.Since(began)
 		if _, err := json.Marshal(shown); err != nil {
 			b.Fatal(err)

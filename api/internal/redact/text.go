@@ -46,7 +46,7 @@ func (r *Reader) Fault(name string, stored *api.Error) *api.Error {
 	e.Detail = r.Message(name, e.Detail)
 	e.Hint = r.Message(name, e.Hint)
 	if e.Current != nil {
-		e.Current = Apply(r, e.Current)
+		e.Current = r.Apply(e.Current)
 		e.Detail = strings.ReplaceAll(e.Detail, stored.Current.ETag, e.Current.ETag)
 	}
 	return &e

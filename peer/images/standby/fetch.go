@@ -13,7 +13,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/images"
 	"github.com/exitae337/orchestergo/peer/rpc"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/disk"
 )
@@ -119,7 +118,7 @@ func (k *Keeper) hasAmpleRoom(size int64) bool {
 }
 
 func (k *Keeper) dataDisk() world.Disk {
-	return state.Get(k.state, func(c *core.Core) world.Disk { return c.Machine.Disk() })
+	return k.state.Get(func(c *core.Core) world.Disk { return c.Machine.Disk() })
 }
 
 // engineDisks returns those disks of the engine that the agent can see.

@@ -68,8 +68,8 @@ type service struct {
 func New(s *state.State, transfers *images.Images) *Keeper {
 	k := &Keeper{state: s, images: transfers, diskChecks: rate.Sometimes{Interval: watchEvery / 2}}
 	if transfers != nil {
-		k.engine = state.DriverWith[runtime.ImageDriver](s)
-		k.store = state.DriverWith[runtime.StandbyDriver](s)
+		k.engine = s.DriverWith[runtime.ImageDriver]()
+		k.store = s.DriverWith[runtime.StandbyDriver]()
 	}
 	if k.store != nil {
 		transfers.OnFullDisk(k)

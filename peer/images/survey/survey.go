@@ -57,7 +57,7 @@ type registryResponse struct {
 func New(s *state.State, transfers *images.Images) *Surveyor {
 	sv := &Surveyor{state: s, images: transfers, published: map[string]registryResponse{}}
 	if transfers != nil {
-		sv.engine = state.DriverWith[runtime.PlatformDriver](s)
+		sv.engine = s.DriverWith[runtime.PlatformDriver]()
 	}
 	return sv
 }
@@ -143,7 +143,7 @@ func (sv *Surveyor) applies(spec *api.Job) bool {
 	if sv.engine == nil || spec.Driver != sv.engine.Name() || spec.Image == "" {
 		return false
 	}
-	return state.Get(sv.state, func(c *core.Core) bool { return platforms.IsMixed(c.Editor().Index) })
+	return sv.state.Get(func(c *core.Core) bool { return platforms.IsMixed(c.Editor().Index) })
 }
 
 // survey queries the nodes and, if necessary, the registry. The result is not final if a missing

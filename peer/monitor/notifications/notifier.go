@@ -77,7 +77,7 @@ func (n *Notifier) Run(ctx context.Context) error {
 			return nil
 		case <-tick.C():
 		}
-		if !state.Get(n.state, func(c *core.Core) bool { return c.Table.HasNotifications() }) {
+		if !n.state.Get(func(c *core.Core) bool { return c.Table.HasNotifications() }) {
 			continue
 		}
 		for _, send := range n.poll(ctx) {
@@ -189,7 +189,7 @@ func (n *Notifier) call(ctx context.Context, w *world.World, send notifications.
 
 // serveCall calls a receiver from this node.
 func (n *Notifier) serveCall(ctx context.Context, req rpc.CallReceiverRequest) (resp rpc.CallReceiverResponse, _ error) {
-	r := state.Get(n.state, func(c *core.Core) *record.Receiver { return c.Table.Receiver(req.Receiver) })
+	r := n.state.Get(func(c *core.Core) *record.Receiver { return c.Table.Receiver(req.Receiver) })
 	if r == nil || r.Stamp.Major != req.Incarnation {
 		return resp, status.ReceiverNotFound(req.Receiver)
 	}

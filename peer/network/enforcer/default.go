@@ -10,7 +10,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/isolation"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
@@ -26,7 +25,7 @@ func (e *Enforcer) PredictFilter() error { return e.prediction() }
 
 // predictFilter asks the driver for the result of PredictFilter.
 func (e *Enforcer) predictFilter() error {
-	predictor := state.DriverWith[runtime.FilterPredictor](e.state)
+	predictor := e.state.DriverWith[runtime.FilterPredictor]()
 	if predictor == nil {
 		return nil
 	}
@@ -41,7 +40,7 @@ func (e *Enforcer) StoreDefault() error {
 	s := e.state
 	_, isLost := s.Config.Dir.Lost()
 	isLost = isLost && s.Config.Dir.HasRun() // a first start on a full disk leaves a damaged table, but no cluster
-	isOnlyMember := state.Get(s, func(c *core.Core) bool { return c.Table.Alone() }) && len(s.Config.Seeds) == 0 && !isLost
+	isOnlyMember := s.Get(func(c *core.Core) bool { return c.Table.Alone() }) && len(s.Config.Seeds) == 0 && !isLost
 	if !s.Config.Fresh && !isOnlyMember {
 		return nil
 	}

@@ -60,7 +60,7 @@ type Enforcer struct {
 // nothing more while it starts.
 func New(s *state.State, m *mesh.Mesh) *Enforcer {
 	e := &Enforcer{
-		state: s, log: s.Log, mesh: m, driver: state.DriverWith[runtime.NetworkDriver](s),
+		state: s, log: s.Log, mesh: m, driver: s.DriverWith[runtime.NetworkDriver](),
 		file: s.Config.Dir.File(identity.Networks), stale: make(chan struct{}, 1),
 	}
 

@@ -15,7 +15,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/peer/rpc"
-	"github.com/exitae337/orchestergo/peer/state"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
 )
 
@@ -190,7 +189,7 @@ func (e *Enforcer) refused(ctx context.Context) []api.Denial {
 		return nil
 	}
 	list := func(resp rpc.IsolationResponse) []api.Denial { return resp.Denials }
-	counted := state.ListFromAll(ctx, e.state, rpc.Isolation, rpc.IsolationRequest{}, list)
+	counted := e.state.ListFromAll(ctx, rpc.Isolation, rpc.IsolationRequest{}, list)
 	if len(counted) == 0 {
 		return nil
 	}
