@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"reflect"
@@ -152,7 +153,7 @@ func (d *decoder) value(raw json.RawMessage, v reflect.Value, at string) {
 // list decodes a JSON array into a slice. It counts the items before it allocates them.
 func (d *decoder) list(raw json.RawMessage, v reflect.Value, at string) {
 	count := 0
-	for items := contentsOf(raw); len(items) > 0; items.next() {
+	for items := openContainer(raw); items.PeekKind() != ']' && items.SkipValue() == nil; {
 		count++
 	}
 	if count > maxItems(v.Type().Elem()) {
@@ -161,18 +162,20 @@ func (d *decoder) list(raw json.RawMessage, v reflect.Value, at string) {
 	}
 
 	v.Set(reflect.MakeSlice(v.Type(), count, count))
-	items := contentsOf(raw)
+	items := openContainer(raw)
 	for i := 0; i < count && !d.isFull(); i++ {
-		d.value(items.next(), v.Index(i), at+"/"+strconv.Itoa(i))
+		item, _ := items.ReadValue() // cannot fail
+		d.value(item, v.Index(i), at+"/"+strconv.Itoa(i))
 	}
 }
 
 // members calls each for the members of a JSON object, with their pointers. Duplicate keys are errors because they are ambiguous.
 func (d *decoder) members(raw json.RawMessage, at string, each func(key string, item json.RawMessage, at string)) {
 	seen := map[string]bool{}
-	for items := contentsOf(raw); len(items) > 0 && !d.isFull(); {
-		key := unquote(items.next())
-		item := items.next()
+	for items := openContainer(raw); items.PeekKind() == '"' && !d.isFull(); {
+		name, _ := items.ReadToken() // cannot fail
+		key := name.String()
+		item, _ := items.ReadValue() // likewise
 		at := at + "/" + api.PointerToken(key)
 		if seen[key] {
 			add(&d.wrong, at, "is given twice")
@@ -228,42 +231,18 @@ func (d *decoder) fieldsOf(t reflect.Type) map[string][]int {
 	return d.fields[t]
 }
 
-// jsonContents is the unread text between the brackets of a valid JSON array or object. Unlike a json.Decoder, it allocates nothing.
-type jsonContents []byte
-
-func contentsOf(raw json.RawMessage) jsonContents { return bytes.TrimSpace(raw[1 : len(raw)-1]) }
-
-// next removes and returns the first item. In an object, keys and values alternate.
-func (c *jsonContents) next() json.RawMessage {
-	text, depth, inString := *c, 0, false
-	for i := 0; i < len(text); i++ {
-		switch char := text[i]; {
-		case char == '\\':
-			i++
-		case char == '"':
-			inString = !inString
-		case inString:
-		case char == '[' || char == '{':
-			depth++
-		case char == ']' || char == '}':
-			depth--
-		case depth == 0 && (char == ',' || char == ':'):
-			*c = text[i+1:]
-			return bytes.TrimSpace(text[:i])
-		}
-	}
-	*c = nil
-	return bytes.TrimSpace(text)
+// openContainer returns a decoder at the first item of a valid JSON array or object. The items that it reads refer to raw.
+func openContainer(raw json.RawMessage) *jsontext.Decoder {
+	// Duplicate keys are reported with their pointers, and a lone surrogate becomes U+FFFD, as in package json.
+	items := jsontext.NewDecoder(bytes.NewBuffer(raw), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	_, _ = items.ReadToken() // cannot fail
+	return items
 }
 
 // unquote decodes a valid JSON string.
 func unquote(raw json.RawMessage) string {
-	if !bytes.ContainsRune(raw, '\\') {
-		return string(raw[1 : len(raw)-1])
-	}
-	var text string
-	_ = json.Unmarshal(raw, &text) // cannot fail
-	return text
+	text, _ := jsontext.AppendUnquote(nil, raw) // only reports a lone surrogate, which it replaces
+	return string(text)
 }
 
 // jobSynonyms maps the names that Compose, Nomad and Kubernetes use to the fields of a job.

@@ -1,10 +1,12 @@
 package record
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
+	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -117,15 +119,14 @@ func ReadJob(value []byte) (*Job, error) {
 	return job, job.Spec.Workable()
 }
 
-// unmarshalJob decodes a job from JSON. If the JSON has an unknown field, its name is stored in Job.UnknownField.
-func unmarshalJob(value []byte) (*Job, error) {
-	decoder := json.NewDecoder(bytes.NewReader(value))
-	decoder.DisallowUnknownFields()
+// strictJSON decodes as package json does, but rejects unknown fields, with a typed error.
+var strictJSON = jsonv2.JoinOptions(json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false), jsonv2.RejectUnknownMembers(true))
 
+// unmarshalJob decodes a job from JSON. If the JSON has an unknown field, its quoted name is stored in Job.UnknownField.
+func unmarshalJob(value []byte) (*Job, error) {
 	strict := &Job{Spec: api.NewJob()}
-	strictErr := decoder.Decode(strict)
-	consumedAll := decoder.InputOffset() == int64(len(value))
-	if strictErr == nil && consumedAll {
+	strictErr := jsonv2.Unmarshal(value, strict, strictJSON)
+	if strictErr == nil {
 		return strict, nil
 	}
 
@@ -134,8 +135,8 @@ func unmarshalJob(value []byte) (*Job, error) {
 	if err := wire.Unmarshal(value, lenient); err != nil {
 		return nil, err
 	}
-	if strictErr != nil {
-		lenient.UnknownField = strings.TrimPrefix(strictErr.Error(), "json: unknown field ")
+	if unknown, ok := errors.AsType[*jsonv2.SemanticError](strictErr); ok {
+		lenient.UnknownField = strconv.Quote(unknown.JSONPointer.LastToken())
 	}
 	return lenient, nil
 }

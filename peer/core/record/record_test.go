@@ -280,7 +280,7 @@ func TestStoredHashIsUsed(t *testing.T) {
 	r.Value = []byte(
 		`{"spec":{"name":"web","driver":"process","command":["sleep"],"gpu":1},"template_hash":"of-the-future","colour":"red"}`)
 	j, err := record.DecodeJob(r, time.LoadLocation)
-	if err != nil || j.Hash != "of-the-future" || j.UnknownField == "" {
+	if err != nil || j.Hash != "of-the-future" || j.UnknownField != `"gpu"` {
 		t.Errorf("got %+v, %v, want the stored hash, and the unknown field", j, err)
 	}
 	r.Value = []byte(`{"spec":{"name":"web","driver":"process","command":["sleep"]}}`)

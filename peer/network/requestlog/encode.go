@@ -1,12 +1,11 @@
 package requestlog
 
 import (
+	"encoding/json/jsontext"
 	"strconv"
 
 	"github.com/exitae337/orchestergo/api"
 )
-
-const hexDigits = "0123456789ABCDEF"
 
 // appendRequest appends the entry for r. It does without package json, whose reflection and allocations each request would pay for.
 func appendRequest(b []byte, r *api.LoggedRequest) []byte {
@@ -35,16 +34,7 @@ func appendField(b []byte, key, value string) []byte {
 	}
 	b = append(b, `,"`...)
 	b = append(b, key...)
-	b = append(b, `":"`...)
-	for _, c := range []byte(value) {
-		switch {
-		case c == '"' || c == '\\':
-			b = append(b, '\\', c)
-		case c < ' ':
-			b = append(b, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&15])
-		default:
-			b = append(b, c)
-		}
-	}
-	return append(b, '"')
+	b = append(b, `":`...)
+	b, _ = jsontext.AppendQuote(b, value) // only reports invalid UTF-8, which it replaces
+	return b
 }

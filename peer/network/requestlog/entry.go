@@ -11,6 +11,8 @@ import (
 	"github.com/exitae337/orchestergo/peer/network/httpproxy"
 )
 
+const hexDigits = "0123456789ABCDEF"
+
 // How many bytes of a text are logged.
 const (
 	maxMethod = 32
