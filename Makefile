@@ -58,7 +58,6 @@ RANDOM_TEST = GOGC=400 ORCH_TEST_INTEGRATION=1 ORCH_BIN='$(CURDIR)/bin/orch' go 
 test-random: build ## run the long tests: random steps on virtual and real clusters from the seed FIRST=1, and mutations of the core (not in CI)
 	failed=0; \
 	$(RANDOM_TEST) ./scenarios/tests/year -run '^(TestYear|TestSeeds)$$' -first $(FIRST) -years 30 -seeds 6 || failed=1; \
-	ORCH_BUBBLE_SEED=$(FIRST) ORCH_BUBBLE_RUNS=12 $(RANDOM_TEST) ./peer -run '^TestClusterRandom$$' || failed=1; \
 	$(RANDOM_TEST) ./peer/requests -run '^(TestRequestsForOneJobAreLinearizable|TestRetriesTakeEffectOnceUnderFaults)$$' \
 		-histories || failed=1; \
 	SEED=$(FIRST) $(RANDOM_TEST) ./scenarios/tests/nodes -run '^(TestRetriesDuringAStall|TestRequests)$$' \

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/internal/redact"
 )
 
 var taskParam = parameter{name: "task", schema: schema{Type: "string"},
@@ -179,7 +178,7 @@ func (o *eventWriter) event(e api.Event) error {
 	}
 	enc := json.NewEncoder(&o.buf)
 	enc.SetEscapeHTML(false)
-	if err := enc.Encode(redact.Apply(readerOf(o.w), e)); err != nil {
+	if err := enc.Encode(readerOf(o.w).Apply(e)); err != nil {
 		return fmt.Errorf("cannot encode an event: %w", err)
 	}
 	if o.media == mediaEvents {

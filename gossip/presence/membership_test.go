@@ -382,8 +382,8 @@ func TestReleasesTooFarApart(t *testing.T) {
 	if w, ok := old.VersionsOf("between"); !ok || w != (wire.Versions{Min: 1, Max: 2}) {
 		t.Errorf("the older one knows that the newer one speaks %v, %v, want 1 to 2", w, ok)
 	}
-	want := fmt.Sprintf("the versions of orch are too far apart: node %s supports protocol versions 1 to 1, but node %s supports 2 to 3: upgrade orch on node %s first",
-		old.gossipAddr(), last.gossipAddr(), old.gossipAddr())
+	want := fmt.Sprintf("the versions of orch are too far apart: node %s supports protocol versions 1 to 1, but node %s supports 2 to 3: upgrade orch on node %s %s",
+		old.gossipAddr(), last.gossipAddr(), old.gossipAddr(), wire.UpgradePaths)
 	for _, door := range []*memberNode{old, between} {
 		began := time.Now()
 		err := last.Join(t.Context(), []string{door.gossipAddr()})

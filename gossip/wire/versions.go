@@ -22,3 +22,9 @@ func (w Versions) NewestCommon(o Versions) int {
 	}
 	return w.Max
 }
+
+// OldestSupported is the release that has introduced [MinVersion]. This build works with no earlier one.
+const OldestSupported = "0.10.0"
+
+// UpgradePaths completes a sentence that tells users to upgrade from a release before [OldestSupported].
+const UpgradePaths = "to " + OldestSupported + " first, or replace the binary on all nodes, then stop all agents and start them together"

@@ -1,7 +1,7 @@
 // Package redact removes from responses what their reader may not see. The HTTP API and the dashboard both use it.
 //
-// Redaction happens on the way out, so stored values never change. [Apply] visits every string of a response. A string counts as another
-// project's unless an enclosing value names a job of the reader.
+// Redaction happens on the way out, so stored values never change. [Reader.Apply] visits every string of a response. A string counts as
+// another project's unless an enclosing value names a job of the reader.
 package redact
 
 import (

@@ -16,8 +16,7 @@ import (
 )
 
 // noiseOnly names yamux on a connection that drops the cipher of the private network after its handshake. That cipher takes more than
-// twice the CPU time of Noise, whose output it encrypts again. Hosts list their multiplexers within the handshake, so one that does not
-// know this name gets both ciphers without a further round trip.
+// twice the CPU time of Noise, whose output it encrypts again.
 const noiseOnly protocol.ID = "/orch/noise-only/yamux/1"
 
 var errNoProof = errors.New("the peer did not prove that it has the network key")
@@ -51,8 +50,8 @@ func (h handshaker) SecureOutbound(ctx context.Context, private net.Conn, p peer
 	return c, h.finish(ctx, c, under, h.checkProof, h.sendProof)
 }
 
-// finish marks the socket of a data connection as bulk. If the hosts have chosen noiseOnly, it moves c to that socket, and takes the steps
-// in which they exchange their proofs.
+// finish marks the socket of a data connection as bulk. It moves c to that socket, and takes the steps in which the hosts exchange their
+// proofs.
 func (h handshaker) finish(ctx context.Context, c sec.SecureConn, under *underlay, steps ...func(sec.SecureConn) error) error {
 	socket := h.sockets.of(c)
 	if socket == nil {
@@ -61,9 +60,7 @@ func (h handshaker) finish(ctx context.Context, c sec.SecureConn, under *underla
 	if isDataConn(c) {
 		socket.makeBulk()
 	}
-	if c.ConnState().StreamMultiplexer != noiseOnly {
-		return nil
-	}
+
 	under.Conn = socket
 	defer context.AfterFunc(ctx, func() { _ = socket.Close() })()
 	for _, step := range steps {

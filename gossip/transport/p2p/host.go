@@ -147,8 +147,8 @@ func (cfg *Config) identity() (peer.ID, peerstore.Peerstore, error) {
 // addTransport adds TCP to the swarm, and circuits if there are any.
 func (cfg *Config) addTransport(s *swarm.Swarm) error {
 	muxer := newMuxer(func() int { return len(s.Peers()) })
-	muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: muxer}}
 	if cfg.Transport != nil {
+		muxers := []upgrader.StreamMuxer{{ID: yamux.ID, Muxer: muxer}}
 		plain := plaintext{insecure.NewWithIdentity(insecure.ID, s.LocalPeer(), cfg.Key)}
 		up, err := upgrader.New([]sec.SecureTransport{plain}, muxers, cfg.Network, cfg.Limits, nil)
 		if err != nil {
@@ -156,7 +156,8 @@ func (cfg *Config) addTransport(s *swarm.Swarm) error {
 		}
 		return s.AddTransport(cfg.Transport(up, cfg.Limits))
 	}
-	muxers = slices.Insert(muxers, 0, upgrader.StreamMuxer{ID: noiseOnly, Muxer: muxer}) // the order of the host that dials decides
+
+	muxers := []upgrader.StreamMuxer{{ID: noiseOnly, Muxer: muxer}}
 	security, err := noise.New(noise.ID, cfg.Key, muxers)
 	if err != nil {
 		return err

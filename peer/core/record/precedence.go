@@ -51,7 +51,7 @@ func nextMid(old, next gossip.Stamp, isRemoval, sawMajority bool) string {
 		return known.mid() + RemovedMid
 	}
 
-	// A precedence would make an update win over a majority of 0.9.0's nodes, and their removals do not show what they have replaced.
+	// A precedence would make an update win over a majority's change that 0.9.0 has stored, whose removals do not show what they replaced.
 	updatesOlderRecord := precedenceOf(old) == noPrecedence && next.Major == old.Major
 	if updatesOlderRecord || old.Mid == RemovedMid {
 		return next.Mid
@@ -154,7 +154,7 @@ func (w Writer) ReinstateJob(lost, winner *Job) *Job {
 	next.Awarder = winner.Awarder
 	if lifecycle.Scheduled {
 		next.Timer = winner.Timer
-		next.Timer.BasedOn = gossip.Stamp{} // otherwise 0.9.0's nodes would reapply the winner
+		next.Timer.BasedOn = gossip.Stamp{} // it refers to the version that this one replaces
 	}
 	return &next
 }

@@ -64,7 +64,7 @@ func (w *World) IsRollbackBlocked(job *record.Job) bool {
 			return true
 		}
 
-		// A node of the previous release does not set DataChangedBy, but the job alone reveals a database.
+		// An update that began under 0.9.0 has stored no DataChangedBy, but the job alone reveals a database.
 		hasRun := task.Hash == job.Hash && !task.StartedAt.IsZero()
 		if hasRun && MayConvertData(job, slot, nil, task.AnonymousPaths()) {
 			return true

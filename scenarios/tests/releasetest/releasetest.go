@@ -34,10 +34,11 @@ var (
 	V07 = Release{Version: "0.7.0", Commit: "4109cc81", Format: 6}
 	V08 = Release{Version: "0.8.0", Commit: "0d0d43e7", Format: 6}
 	V09 = Release{Version: "0.9.0", Commit: "abf7f5d4", Format: 6}
+	V10 = Release{Version: "0.10.0", Commit: "52ad432a", Format: 7}
 )
 
 // All lists the releases, oldest first.
-var All = []Release{V01, V02, V03, V04, V05, V06, V07, V08, V09}
+var All = []Release{V01, V02, V03, V04, V05, V06, V07, V08, V09, V10}
 
 // Latest is the most recent release.
 var Latest = All[len(All)-1]

@@ -56,7 +56,7 @@ func checkUpgrade(all []machine.Facts) console.ErrorList {
 // refuseOldAgent returns the error for a host or node whose agent is too old to run beside this version.
 func refuseOldAgent(name string, v api.Version) error {
 	return machine.Refuse(name, console.OldVersionHint,
-		"the agent runs orch %s, but an upgrade of one node at a time requires %s or later", machine.Describe(v), console.OldestSupported)
+		"the agent runs orch %s, but an upgrade of one node at a time requires %s or later", machine.Describe(v), wire.OldestSupported)
 }
 
 // leftOut returns the members that are none of the machines: those that are alive, and those that are away. The machines have passed
@@ -98,7 +98,7 @@ func stepOf(packaged bool, file, running, wanted string) step {
 func checkVersions(name string, from, to api.Version, downgrade bool) error {
 	switch {
 	case console.IsTooOld(to):
-		return machine.Refuse(name, "install orch "+console.OldestSupported+" or later on the host",
+		return machine.Refuse(name, "install orch "+wire.OldestSupported+" or later on the host",
 			"cannot downgrade to orch %s, which cannot run beside this version", machine.Describe(to))
 	case to.Wire[0] > from.Wire[1] || to.Wire[1] < from.Wire[0]:
 		return machine.Refuse(name, "see the changelog for the version to install first",

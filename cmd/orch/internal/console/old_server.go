@@ -14,6 +14,7 @@ import (
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/rest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/gossip/wire"
 )
 
 // A versionGate refuses the servers for which [IsTooOld] is true. Their responses lack fields, so a command would plan its changes,
@@ -114,7 +115,7 @@ func (g *versionGate) check(ctx context.Context, key gateKey, target *url.URL, n
 	isKnown := res.StatusCode == http.StatusOK && json.NewDecoder(io.LimitReader(res.Body, maxBody)).Decode(&version) == nil
 	if isKnown && IsTooOld(version) {
 		return api.Errorf(api.NotSupported, "the node at %s runs orch %.40s, but this version of orch requires %s or later",
-			key.address, version.Version, OldestSupported).WithHint("%s", OldVersionHint)
+			key.address, version.Version, wire.OldestSupported).WithHint("%s", OldVersionHint)
 	}
 
 	if res.StatusCode < http.StatusInternalServerError { // a node that is starting may answer the next query
