@@ -1,6 +1,6 @@
 // Command dist packs the programs that make dist has built: an archive for each platform, a .deb and an .rpm for those of Linux,
 // and checksums.txt. Run it at the root of the module. The files have the time of the commit, so that a commit gives the same bytes
-// each time.
+// each time. Every archive and package has THIRD_PARTY_LICENSES, with the licenses of the code that its binary links.
 //
 // Usage:
 //
@@ -28,7 +28,7 @@ import (
 // A release is what is packed.
 type release struct {
 	version  string
-	programs string // the directory with the programs, which also gets the completions
+	programs string // the directory with the programs, which also gets the completions and the license files
 	out      string // the directory for the results
 	time     time.Time
 }
@@ -73,8 +73,16 @@ func (r release) pack(platforms []string) error {
 			return err
 		}
 	}
+	if err := r.writeCopyright(); err != nil {
+		return err
+	}
+
 	var sums bytes.Buffer
 	for _, platform := range platforms {
+		if err := r.writeLicenses(platform); err != nil {
+			return fmt.Errorf("licenses for %s: %w", platform, err)
+		}
+
 		system, arch, _ := strings.Cut(platform, "/")
 		formats := []string{"tar.gz"}
 		if system == "linux" {
@@ -106,7 +114,8 @@ func (r release) writeArchive(path, platform string) error {
 		name, from string
 		mode       int64
 	}
-	entries := []entry{{"orch", filepath.Join(r.programs, platform), 0o755}, {"LICENSE", "LICENSE", 0o644}}
+	binary := filepath.Join(r.programs, platform)
+	entries := []entry{{"orch", binary, 0o755}, {"LICENSE", "LICENSE", 0o644}, {"THIRD_PARTY_LICENSES", binary + licensesSuffix, 0o644}}
 	for _, c := range completions {
 		entries = append(entries, entry{"completions/" + c.file, filepath.Join(r.programs, c.file), 0o644})
 	}

@@ -3,8 +3,9 @@ name: orch
 version: ${VERSION}
 arch: ${ARCH}
 section: admin
-maintainer: the orch authors
-license: MIT
+maintainer: the orch authors <exitae337@users.noreply.github.com>
+# orch is under the MIT license, but this field describes the whole binary. Extend it if a new module brings another license.
+license: MIT AND Apache-2.0 AND BSD-2-Clause AND BSD-3-Clause AND ISC AND MPL-2.0
 description: |-
   container scheduler without a master
   orch runs containers and Compose files on a cluster of Docker hosts.
@@ -21,8 +22,19 @@ contents:
   - {src: "${PROGRAMS}/orch.fish", dst: /usr/share/fish/vendor_completions.d/orch.fish, expand: true, file_info: *plain}
   - {src: "${PROGRAMS}/_orch", dst: /usr/share/zsh/vendor-completions/_orch, expand: true, packager: deb, file_info: *plain}
   - {src: "${PROGRAMS}/_orch", dst: /usr/share/zsh/site-functions/_orch, expand: true, packager: rpm, file_info: *plain}
-  - {src: LICENSE, dst: /usr/share/doc/orch/copyright, packager: deb, file_info: *plain}
+  - {src: "${PROGRAMS}/copyright", dst: /usr/share/doc/orch/copyright, expand: true, packager: deb, file_info: *plain}
   - {src: LICENSE, dst: /usr/share/licenses/orch/LICENSE, type: license, packager: rpm, file_info: *plain}
+  - src: ${PROGRAMS}/linux/${ARCH}.licenses
+    dst: /usr/share/doc/orch/THIRD_PARTY_LICENSES
+    expand: true
+    packager: deb
+    file_info: *plain
+  - src: ${PROGRAMS}/linux/${ARCH}.licenses
+    dst: /usr/share/licenses/orch/THIRD_PARTY_LICENSES
+    type: license
+    expand: true
+    packager: rpm
+    file_info: *plain
 
 scripts:
   postinstall: .ci/dist/postinstall.sh

@@ -82,7 +82,10 @@ func TestDist(t *testing.T) {
 		for _, c := range []struct{ line, want string }{
 			{"ls -A | wc -l", "4"},
 			{"sha256sum --check checksums.txt | grep -c OK", "3"},
-			{"tar -tf " + archive, "orch\nLICENSE\ncompletions/orch.bash\ncompletions/orch.fish\ncompletions/_orch"},
+			{"tar -tf " + archive, "orch\nLICENSE\nTHIRD_PARTY_LICENSES\ncompletions/orch.bash\ncompletions/orch.fish\ncompletions/_orch"},
+			{"tar -xOf " + archive + " THIRD_PARTY_LICENSES | grep -c -e '^Go standard library' -e '^github.com/hashicorp/serf@v'", "2"},
+			{"dpkg --contents " + deb + " | grep -c /usr/share/doc/orch/THIRD_PARTY_LICENSES", "1"},
+			{"dpkg --field " + deb + " Maintainer | grep -c ' <.*@.*>$'", "1"},
 			{"rpm -qp --queryformat '%{NAME} %{VERSION}' " + rpm, "orch " + strings.Replace(version, "-", "~", 1)},
 			{`rpm -qp --queryformat '[%{FILEMODES:perms} %{FILEUSERNAME} %{FILENAMES}\n]' ` + rpm, `drwx------ root /etc/orch
 -rwxr-xr-x root /usr/bin/orch
@@ -90,6 +93,7 @@ func TestDist(t *testing.T) {
 -rw-r--r-- root /usr/share/bash-completion/completions/orch
 -rw-r--r-- root /usr/share/fish/vendor_completions.d/orch.fish
 -rw-r--r-- root /usr/share/licenses/orch/LICENSE
+-rw-r--r-- root /usr/share/licenses/orch/THIRD_PARTY_LICENSES
 -rw-r--r-- root /usr/share/zsh/site-functions/_orch`},
 		} {
 			if got := run(t, dist, "sh", "-c", c.line); got != c.want {
