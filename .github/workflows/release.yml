@@ -18,7 +18,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: The tag matches the version in the source
@@ -27,7 +27,7 @@ jobs:
             echo "::error::the tag is $GITHUB_REF_NAME, but cmd/orch/version.go has: $(grep '^var version' cmd/orch/version.go)"
             exit 1
           fi
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with:
           go-version: 1.27.x
           check-latest: true # the newest patch has the security fixes
