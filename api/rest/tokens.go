@@ -17,7 +17,7 @@ var (
 		about:  "list tokens for this API, without their values",
 	})
 	createToken = validRoute(api.Service.CreateToken, route{
-		id: "createToken", method: "POST", path: "/v1/tokens",
+		id: "createToken", method: "POST", path: "/v1/tokens", waits: true,
 		rights:  adminsOnly,
 		example: `{"expires":"720h","name":"ci","projects":["shop"],"role":"deploy"}`,
 		fails:   append([]api.Code{api.TokenExists, api.TableFull, api.ClockOff}, tokenErrors...),

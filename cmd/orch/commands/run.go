@@ -58,6 +58,8 @@ func (call Call) connect(endpoints []string, token string) (console.Client, erro
 	if err != nil {
 		return nil, err
 	}
+
+	c.LimitRequests(console.RequestTimeout)
 	return c, nil
 }
 

@@ -114,6 +114,9 @@ func NewLogoutCommand(env *console.Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			registry := api.RegistryName(strings.Join(args, ""))
 			return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
+				ctx, cancel := context.WithTimeout(ctx, console.SlowWriteTimeout)
+				defer cancel()
+
 				_, err := c.RemoveSecret(ctx, api.LoginPrefix+registry)
 				if api.CodeOf(err) == api.SecretNotFound {
 					return api.Errorf(api.SecretNotFound, "the cluster has no login for %s", registry).

@@ -55,7 +55,10 @@ func (a *applier) removeOrphan(ctx context.Context, c console.Client, name strin
 	if err != nil {
 		return ignoreJobNotFound(err)
 	}
-	written, err := RemoveJob(ctx, c, name, orphans, api.WriteOptions{})
+
+	writeCtx, cancel := context.WithTimeout(ctx, console.SlowWriteTimeout)
+	defer cancel()
+	written, err := RemoveJob(writeCtx, c, name, orphans, api.WriteOptions{})
 	if err != nil {
 		return ignoreJobNotFound(err)
 	}
@@ -168,7 +171,9 @@ func (a *applier) stopOldWriter(ctx context.Context, w *progress.Waiter, orphan,
 		return err
 	}
 
-	if _, err = w.Service.Stop(ctx, orphan, api.WriteOptions{}); err != nil {
+	writeCtx, cancel := context.WithTimeout(ctx, console.SlowWriteTimeout)
+	defer cancel()
+	if _, err = w.Service.Stop(writeCtx, orphan, api.WriteOptions{}); err != nil {
 		return fmt.Errorf("cannot stop %s: %w", orphan, err)
 	}
 

@@ -83,6 +83,8 @@ func readValues(values []compose.Value) ([]compose.Value, error) {
 
 // sendValue uploads one file, config or secret and returns the version that the cluster assigned to it.
 func (vs *valueSender) sendValue(ctx context.Context, c console.Client, v compose.Value) (api.DeployedValue, error) {
+	ctx, cancel := context.WithTimeout(ctx, console.SlowWriteTimeout)
+	defer cancel()
 	return c.SendValue(ctx, v.Name, v.Content, api.ValueOptions{Project: vs.plan.Project, DryRun: vs.opts.DryRun})
 }
 

@@ -11,8 +11,13 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
-// RequestTimeout limits an API request that the node answers at once, as opposed to a stream or a wait.
+// RequestTimeout limits an API request that the node answers at once, as opposed to a stream or a wait. A [Client] applies it to each
+// such request whose context has no deadline.
 const RequestTimeout = 30 * time.Second
+
+// SlowWriteTimeout is the deadline for a write that should outlast a node's worst case. A node that is catching up with its peers and has a
+// slow disk can take longer than [RequestTimeout].
+const SlowWriteTimeout = 5 * time.Minute
 
 // A Client makes requests to the API of a node. Outside of tests it is a [rest.Client], which documents the methods.
 type Client interface {

@@ -95,6 +95,8 @@ func insideSession(r rest.Rollback) console.Session {
 		}
 		defer c.Close()
 		defer console.WarnOfConnection(env.Report(), c)
+
+		c.LimitRequests(console.RequestTimeout)
 		return do(ctx, c)
 	}
 	return console.Session{Env: env, Connect: connect}
