@@ -83,7 +83,7 @@ func (e *explainCommand) run(cmd *cobra.Command, args []string) error {
 		return exit.Usagef("expected exactly one job or task; usage: %s JOB|TASK", cmd.CommandPath())
 	}
 	request := cli.WithTimeout
-	if e.all { // --all may take many requests, so it has no timeout
+	if e.all { // --all may take many requests, so only each request has a timeout
 		request = cli.WithClient
 	}
 	return request(e.env, cmd, func(ctx context.Context, c console.Client) error {

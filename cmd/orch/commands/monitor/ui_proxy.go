@@ -119,9 +119,7 @@ type failoverDialer struct{ client console.Client }
 // Dial implements [apiDialer].
 func (d failoverDialer) Dial(ctx context.Context) (net.Conn, error) {
 	// Any request makes the client try its addresses in turn, and keep the one that responds.
-	probe, cancel := context.WithTimeout(ctx, console.RequestTimeout)
-	defer cancel()
-	if _, err := d.client.Version(probe); err != nil {
+	if _, err := d.client.Version(ctx); err != nil {
 		return nil, err
 	}
 	return d.client.Dial(ctx)

@@ -142,13 +142,11 @@ func willBeRetried(status progress.Status) bool {
 
 // stop stops the named job, sends the event to the observer, and waits for the job's tasks to exit.
 func (a *applier) stop(ctx context.Context, c console.Client, name string, event Event) error {
-	requestCtx, cancel := context.WithTimeout(ctx, console.RequestTimeout)
-	defer cancel()
-	before, err := progress.StatusOf(requestCtx, c, name)
+	before, err := progress.StatusOf(ctx, c, name)
 	if err != nil {
 		return fmt.Errorf("cannot stop %s: %w", name, err)
 	}
-	written, err := c.Stop(requestCtx, name, api.WriteOptions{})
+	written, err := c.Stop(ctx, name, api.WriteOptions{})
 	if err != nil {
 		return fmt.Errorf("cannot stop %s: %w", name, err)
 	}

@@ -109,7 +109,7 @@ func (pr *preparer) makeLocalDirs(ctx context.Context, c console.Client) error {
 // missingDisk returns the mount point of a missing disk that should hold a directory of the project's
 // host, or "". A node that is not allowed to look knows of no disk.
 func (pr *preparer) missingDisk(ctx context.Context, c console.Client, dir string) (string, error) {
-	answer, err := preparePath(ctx, c, api.PathRequest{Node: string(pr.site.host.ID), Path: dir})
+	answer, err := c.PreparePath(ctx, api.PathRequest{Node: string(pr.site.host.ID), Path: dir})
 	if isRejection(err) {
 		return "", nil
 	}
