@@ -70,7 +70,7 @@ func oneNode() api.Node {
 
 func oneCluster() api.Cluster {
 	return api.Cluster{ID: "p7nsv65s", Nodes: api.NodeCount{Known: 3, Alive: 2}, Jobs: 4, Ready: true, Synced: true, Profile: "lan",
-		Versions: map[string]int{"0.10.0": 2}, Alarms: []api.Alarm{{Code: "driver", Detail: "no engine"}}}
+		Versions: map[string]int{"0.11.0": 2}, Alarms: []api.Alarm{{Code: "driver", Detail: "no engine"}}}
 }
 
 func oneContainer() api.Container {
@@ -95,7 +95,7 @@ func oneDigest() api.Digest {
 }
 
 func oneVersion() api.Version {
-	return api.Version{Version: "0.10.0", Wire: [2]int{3, 4}, Go: "go1.27", OS: "linux", Arch: "amd64", Commit: "0123abc"}
+	return api.Version{Version: "0.11.0", Wire: [2]int{4, 4}, Go: "go1.27", OS: "linux", Arch: "amd64", Commit: "0123abc"}
 }
 
 func oneSecret() api.Secret {

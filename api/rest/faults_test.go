@@ -68,7 +68,7 @@ func TestBadRequests(t *testing.T) {
 		{"not UTF-8", jobs("{\"name\":\"\xff\"}"), 400, api.BadRequest, "UTF-8"},
 		{"deep", jobs(strings.Repeat("[", 20000)), 400, api.BadRequest, "depth"},
 		{"unknown field", field(`"replica":3`), 400, api.UnknownField, "#/replica is not a known field; did you mean replicas?"},
-		{"names its version", field(`"replica":3`), 400, api.UnknownField, "orch 0.10.0"},
+		{"names its version", field(`"replica":3`), 400, api.UnknownField, "orch 0.11.0"},
 		{"nested field", field(`"cpus":1`), 400, api.UnknownField, `did you mean "resources": {"cpus": ...}?`},
 		{"misspelt nested field", field(`"cpu":1`), 400, api.UnknownField, `did you mean "resources": {"cpus": ...}?`},
 		{"short form of a port", field(`"ports":["8080:80"]`), 400, api.BadRequest, `{"published": 8080, "target": 80}`},

@@ -48,6 +48,7 @@ func startCopied(t *testing.T, nodes int, cfg lab.Config, every time.Duration, f
 	db := rig.Boxes(t, "db", 1)
 	db.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}
 	db.Copies, db.CopyEvery = nodes-1, api.Duration(every)
+	db.MaxParallel = 1 // releases before format 7 refuse the default
 	rig.Place(c.ctx, t, c.Lab, primary, db, rig.EngineTime)
 	return c
 }
@@ -120,7 +121,7 @@ func (c *copied) awaitCopies() time.Time {
 // releases, all agents stop.
 func TestDockerUpgradeWithCopies(t *testing.T) {
 	t.Parallel() // its subtests take turns
-	for _, release := range []releasetest.Release{releasetest.V03, releasetest.Latest} {
+	for _, release := range []releasetest.Release{releasetest.V03, releasetest.V09, releasetest.Latest} {
 		t.Run(release.Version, func(t *testing.T) { upgradeWithCopies(t, release) })
 	}
 }
@@ -131,7 +132,9 @@ func TestDockerUpgradeFromOtherReleases(t *testing.T) {
 	needStoresFlag(t)
 	t.Parallel() // its subtests take turns
 	for _, release := range releasetest.Between(releasetest.V03) {
-		t.Run("copies of "+release.Version, func(t *testing.T) { upgradeWithCopies(t, release) })
+		if release != releasetest.V09 {
+			t.Run("copies of "+release.Version, func(t *testing.T) { upgradeWithCopies(t, release) })
+		}
 	}
 	for _, release := range releasetest.Between(releasetest.V05) {
 		t.Run("anonymous volumes of "+release.Version, func(t *testing.T) { upgradeWithAnonymousVolumes(t, release) })

@@ -27,9 +27,9 @@ func backUpBeside(t *testing.T, release releasetest.Release) {
 	ctx, released := startReleased(t, 3, release)
 	old := released.Lab
 	live := old.Nodes()[1]
-	_, err = live.Service().SetSecret(ctx, "password", []byte("hunter2"), api.SecretOptions{})
+	_, err := live.Service().SetSecret(ctx, "password", []byte("hunter2"), api.SecretOptions{})
 	must(t, err)
-	rig.Place(ctx, t, old, live, rig.Sleeper("web", 2), rig.Patience)
+	rig.Place(ctx, t, old, live, released.sleeper("web", 2), rig.Patience)
 	before := rig.TasksOf(ctx, t, live, "web")
 
 	dir := t.TempDir()
@@ -80,13 +80,13 @@ func restoreBackupBy(t *testing.T, release releasetest.Release) {
 	ctx, old := startReleased(t, 1, release)
 	live := old.Nodes()[0]
 
-	weekend := rig.Sleeper("weekend", 1)
+	weekend := old.sleeper("weekend", 1)
 	weekend.Type = api.BatchJob
 	weekend.Schedule = "0 3 * * 5,6,0"
 	rig.Submit(ctx, t, live, weekend)
-	_, err = live.Service().SetSecret(ctx, "password", []byte("hunter2"), api.SecretOptions{})
+	_, err := live.Service().SetSecret(ctx, "password", []byte("hunter2"), api.SecretOptions{})
 	must(t, err)
-	rig.Place(ctx, t, old.Lab, live, rig.Sleeper("web", 2), rig.Patience)
+	rig.Place(ctx, t, old.Lab, live, old.sleeper("web", 2), rig.Patience)
 	file := filepath.Join(t.TempDir(), "cluster.orch")
 	backup := exec.CommandContext(ctx, release.Binary(t), "cluster", "backup", file, "--data-dir", live.DataDir)
 	if out, err := backup.CombinedOutput(); err != nil {

@@ -36,9 +36,9 @@ func specifications(ctx context.Context, t *testing.T, n *lab.Node) map[string]s
 // no task is lost. Later, an old agent returns to the upgraded cluster, and is kept out.
 func TestOldReleaseIsRefused(t *testing.T) {
 	rig.ParallelLong(t)
-	ctx, c := startReleased(t, 3, releasetest.V08)
+	ctx, c := startReleased(t, 3, releasetest.V09)
 	n1, n2, n3 := c.Nodes()[0], c.Nodes()[1], c.Nodes()[2]
-	web := rig.Sleeper("web", 6)
+	web := c.sleeper("web", 6)
 	web.FailoverAfter = api.Duration(time.Hour)
 	rig.Place(ctx, t, c.Lab, n3, web, rig.Patience)
 	specs := specifications(ctx, t, n3)
@@ -49,8 +49,8 @@ func TestOldReleaseIsRefused(t *testing.T) {
 	if restartsSoon(ctx, c.Lab, n1) {
 		t.Error("a node is ready beside members of an old release")
 	}
-	c.refusesWrite(ctx, n1, "runs orch 0.8.0", "0.9.0")
-	c.refusesWrite(ctx, n2, "0.8.0", "0.9.0")
+	c.refusesWrite(ctx, n1, "upgrade orch on node", "to 0.10.0 first", "stop all agents")
+	c.refusesWrite(ctx, n2, "0.9.0", "0.10.0")
 
 	c.upgrade(ctx, specs, n2, n3)
 	rig.Settle(ctx, t, c.Lab, "web", 6, rig.Patience)
@@ -64,7 +64,7 @@ func TestOldReleaseIsRefused(t *testing.T) {
 	must(t, n3.Run(ctx, "start"))
 	rig.Eventually(ctx, t, "the others say that the old node has to be upgraded", rig.Patience, func(ctx context.Context) error {
 		cluster, err := n1.Service().Cluster(ctx)
-		if err == nil && !strings.Contains(fmt.Sprint(cluster.Alarms), "node n3 at "+n3.GossipAddr()+" runs orch 0.8.0") {
+		if err == nil && !strings.Contains(fmt.Sprint(cluster.Alarms), "upgrade orch on node "+n3.GossipAddr()+" to 0.10.0 first") {
 			err = fmt.Errorf("there are %v", cluster.Alarms)
 		}
 		return err
@@ -90,13 +90,14 @@ func restartsSoon(ctx context.Context, lab *lab.Lab, n *lab.Node) bool {
 type releasedLab struct {
 	*lab.Lab
 	t        *testing.T
+	release  releasetest.Release
 	upgraded sync.Map // has the names of the nodes that start with this build
 }
 
 func startReleased(t *testing.T, nodes int, release releasetest.Release) (ctx context.Context, c *releasedLab) {
 	t.Helper()
 	binary := release.Binary(t)
-	c = &releasedLab{t: t}
+	c = &releasedLab{t: t, release: release}
 	ctx, c.Lab = rig.StartLab(t, nodes, lab.Config{BinaryOf: func(node string) string {
 		if _, is := c.upgraded.Load(node); is {
 			return ""
@@ -104,6 +105,11 @@ func startReleased(t *testing.T, nodes int, release releasetest.Release) (ctx co
 		return binary
 	}})
 	return ctx, c
+}
+
+// sleeper returns a [rig.Sleeper] that the lab's release accepts.
+func (c *releasedLab) sleeper(name string, replicas int) api.Job {
+	return c.release.Adapt(rig.Sleeper(name, replicas))
 }
 
 // upgrade stops the agents of the nodes, starts them with this build, and checks that each has these jobs then.
@@ -157,9 +163,8 @@ func upgradeFrom(t *testing.T, release releasetest.Release) {
 	c.placeJobsOfFormat(ctx, release.Format)
 	var secrets []api.Secret
 	if release.Format >= api.FormatTwo {
-		_, err = last.Service().SetSecret(ctx, "password", []byte("hunter2"), api.SecretOptions{})
+		_, err := last.Service().SetSecret(ctx, "password", []byte("hunter2"), api.SecretOptions{})
 		must(t, err)
-		var err error
 		secrets, err = last.Service().Secrets(ctx)
 		must(t, err)
 	}
@@ -193,7 +198,7 @@ func upgradeFrom(t *testing.T, release releasetest.Release) {
 // placeJobsOfFormat runs the service web with six tasks, and jobs with fields of each format up to the given one.
 func (c *releasedLab) placeJobsOfFormat(ctx context.Context, format int) {
 	t, n := c.t, c.Nodes()[2]
-	web, once := rig.Sleeper("web", 6), rig.Sleeper("once", 2)
+	web, once := c.sleeper("web", 6), c.sleeper("once", 2)
 	web.Labels = map[string]string{"team": "a"}
 	once.Type, once.Command = api.BatchJob, []string{"true"}
 	if format == api.FormatOne {
@@ -207,7 +212,7 @@ func (c *releasedLab) placeJobsOfFormat(ctx context.Context, format int) {
 	rig.Eventually(ctx, t, "the batch job is complete", rig.Patience, rig.JobIs(n, "once", api.JobComplete))
 
 	if format >= api.FormatTwo {
-		each, eu := rig.Sleeper("each", 1), rig.Sleeper("eu", 2)
+		each, eu := c.sleeper("each", 1), c.sleeper("eu", 2)
 		each.Type = api.GlobalJob
 		eu.Constraints = []string{"node.labels.zone==eu"}
 		_, err := n.Service().LabelNode(ctx, string(n.ID()), api.LabelChange{"zone": new("eu")})
@@ -217,10 +222,13 @@ func (c *releasedLab) placeJobsOfFormat(ctx context.Context, format int) {
 		rig.Settle(ctx, t, c.Lab, "each", 3, rig.Patience)
 	}
 	if format >= api.FormatFive {
-		rig.Place(ctx, t, c.Lab, n, formatFiveJob("five"), rig.Patience)
+		rig.Place(ctx, t, c.Lab, n, c.release.Adapt(formatFiveJob("five")), rig.Patience)
 	}
 	if format >= api.FormatSix {
-		rig.Place(ctx, t, c.Lab, n, formatSixJob("six"), rig.Patience)
+		rig.Place(ctx, t, c.Lab, n, c.release.Adapt(formatSixJob("six")), rig.Patience)
+	}
+	if format >= api.FormatSeven {
+		rig.Place(ctx, t, c.Lab, n, formatSevenJob("seven"), rig.Patience)
 	}
 }
 
@@ -233,6 +241,15 @@ func (c *releasedLab) shareWork(ctx context.Context, upgraded, old *lab.Node) {
 	rig.Settle(ctx, t, c.Lab, "shared", 7, rig.Patience)
 	if here := rig.On(ctx, t, upgraded, "shared")[upgraded.ID()]; here == 0 || here == 7 {
 		t.Errorf("the upgraded node has %d of 7 tasks that all can run, want some", here)
+	}
+
+	// Both releases must hash a request alike, or a retry at the other one is refused.
+	once := api.WriteOptions{Key: "retried"}
+	_, err = old.Service().Put(ctx, rig.Sleeper("shared", 8), once)
+	must(t, err)
+	retried, err := upgraded.Service().Put(ctx, rig.Sleeper("shared", 8), once)
+	if err != nil || !retried.Existed {
+		t.Errorf("a retry at the upgraded node: got %+v and %v, want that it changes nothing", retried, err)
 	}
 
 	rig.Remove(ctx, t, upgraded, "shared")
@@ -252,6 +269,14 @@ func formatSixJob(name string) api.Job {
 	j := rig.Sleeper(name, 2)
 	j.Apart = name
 	j.Autoscale = api.Autoscale{Max: 3, CPU: 500}
+	return j
+}
+
+// formatSevenJob returns a job with a field that was released with format 7.
+func formatSevenJob(name string) api.Job {
+	j := rig.Sleeper(name, 2)
+	j.Restart.Policy = "on-failure"
+	j.MaxRestarts = 3
 	return j
 }
 

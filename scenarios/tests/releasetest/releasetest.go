@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
 )
 
@@ -58,6 +59,15 @@ func Since(first Release) []Release {
 func Between(first Release) []Release {
 	later := Since(first)[1:]
 	return slices.DeleteFunc(slices.Clone(later), func(r Release) bool { return r == Latest })
+}
+
+// Adapt returns job in a form that a node of the release accepts from this build's client. Before format 7, the pace of updates could
+// not be left at 0.
+func (r Release) Adapt(job api.Job) api.Job {
+	if r.Format < api.FormatSeven {
+		job.MaxParallel = job.Parallelism()
+	}
+	return job
 }
 
 // ErrNoHistory means that the checkout does not have the commit of a release.

@@ -105,8 +105,7 @@ func TestReload(t *testing.T) {
 			exitsWith(t, r.third, "echo"+apply, 0, "[]")
 			r.third.Await(t, agentCount, "^2\n") // requests alone keep no old agent
 		})
-		exitsWith(t, r.first, "orch status", 6, "the cluster is open") // the release has created it
-		exitsWith(t, r.first, "orch network open && orch status", 0)
+		exitsWith(t, r.first, "orch status", 0)
 	})
 	steps.run("an old agent logs its last requests", func(t *testing.T) {
 		r.laptop.Must(t, "curl -fsm 60 'http://web.lan/slow?wait=5s' & ssh first systemctl reload orch && wait $!")

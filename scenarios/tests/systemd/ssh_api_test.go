@@ -29,13 +29,13 @@ func TestAPIOverSSH(t *testing.T) {
 	fails(root+"ps", 7, "orch install root@first")
 
 	// An old agent is refused, and so is its upgrade.
-	first.Copy(t, releasetest.V08.Binary(t), "/usr/local/bin/orch")
+	first.Copy(t, releasetest.V09.Binary(t), "/usr/local/bin/orch")
 	first.Must(t, "orch systemd > /etc/systemd/system/orch.service && systemctl start orch")
 	first.Await(t, "orch nodes", "ready")
 	const installed = agentProcess + " && cksum /usr/local/bin/*"
 	before := first.Must(t, installed)
-	fails(root+"ps", 4, "0.8.0", "stop all agents")
-	fails("orch upgrade root@first", 4, "0.8.0", "stop all agents")
+	fails(root+"ps", 4, "0.9.0", "stop all agents")
+	fails("orch upgrade root@first", 4, "0.9.0", "stop all agents")
 	if got := first.Must(t, installed); got != before {
 		t.Errorf("after the refused upgrade: got\n%s\nwant as before\n%s", got, before)
 	}
