@@ -59,8 +59,7 @@ func (j Job) validateHooks(bad *fieldErrors, field string, hooks []Hook) {
 	bad.atMost(field, len(hooks), maxHooks)
 	for i, h := range hooks {
 		at := fmt.Sprintf("%s/%d", field, i)
-		var wrong *Error
-		if errors.As(h.Exec().Validate(), &wrong) {
+		if wrong, ok := errors.AsType[*Error](h.Exec().Validate()); ok {
 			for _, f := range wrong.Fields {
 				pointer := strings.Replace(f.Pointer, "#/workdir", "#/working_dir", 1)
 				bad.add(at+strings.TrimPrefix(pointer, "#"), "%s", f.Detail)

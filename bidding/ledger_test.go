@@ -3,6 +3,7 @@ package bidding_test
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -207,10 +208,8 @@ func modelFits(model map[string]bidding.Claim, key string, c bidding.Claim, capa
 		}
 		sum = sum.Add(m.Resources)
 		for _, p := range m.Ports {
-			for _, q := range c.Ports {
-				if p.Collides(q) {
-					return false
-				}
+			if slices.ContainsFunc(c.Ports, p.Collides) {
+				return false
 			}
 		}
 	}

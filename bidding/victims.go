@@ -96,11 +96,11 @@ func smallestCover(shortage api.Resources, victims []Victim) (chosen, rest []Vic
 	}
 
 	// With two resources, later picks can make an earlier pick unnecessary.
-	for i := len(chosen) - 1; i >= 0; i-- {
-		freedByOthers := freed.Sub(TotalReserved(chosen[i]))
+	for i, c := range slices.Backward(chosen) {
+		freedByOthers := freed.Sub(TotalReserved(c))
 		if shortage.Fits(freedByOthers) {
 			freed = freedByOthers
-			rest = append(rest, chosen[i])
+			rest = append(rest, c)
 			chosen = slices.Delete(chosen, i, i+1)
 		}
 	}

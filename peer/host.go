@@ -107,7 +107,7 @@ func openLimits() (network.ResourceManager, error) {
 		return []rcmgr.ConnLimitPerSubnet{{PrefixLength: bits, ConnCount: connsPerAddress}}
 	}
 	calls := func(bits int) []rate.SubnetLimit {
-		return []rate.SubnetLimit{{PrefixLength: bits, Limit: rate.Limit{RPS: dialRate, Burst: dialBurst}}}
+		return []rate.SubnetLimit{{PrefixLength: bits, RPS: dialRate, Burst: dialBurst}}
 	}
 	rm, err := rcmgr.NewResourceManager(rcmgr.NewFixedLimiter(limits.Scale(256<<20, 4096)), rcmgr.WithMetricsDisabled(),
 		rcmgr.WithLimitPerSubnet(one(32), one(128)),

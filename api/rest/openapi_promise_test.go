@@ -176,8 +176,8 @@ func fillAll(t *testing.T, s source, v reflect.Value) {
 			v.Set(reflect.ValueOf(noon))
 			return
 		}
-		for i := range v.NumField() {
-			fillAll(t, s, v.Field(i))
+		for _, field := range v.Fields() {
+			fillAll(t, s, field)
 		}
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))

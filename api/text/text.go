@@ -27,8 +27,7 @@ func ReadFile(name string) (string, error) {
 		defer f.Close()
 		s, err = Read(f)
 	}
-	var of *fs.PathError
-	if errors.As(err, &of) {
+	if of, ok := errors.AsType[*fs.PathError](err); ok {
 		err = of.Err
 	}
 	return s, err

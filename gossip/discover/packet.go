@@ -78,7 +78,7 @@ func packAnswer(key []byte, n nonce, node Node) ([]byte, error) {
 	if len(text) > 255 {
 		return nil, fmt.Errorf("the mDNS response of node %.80q is too long", node.Name)
 	}
-	m := dns.Msg{MsgHdr: dns.MsgHdr{Response: true, Authoritative: true}, Answer: []dns.RR{&dns.TXT{
+	m := dns.Msg{Response: true, Authoritative: true, Answer: []dns.RR{&dns.TXT{
 		// nobody asks for that name again
 		Hdr: dns.RR_Header{Name: questionName(key, n), Rrtype: dns.TypeTXT, Class: dns.ClassINET, Ttl: 1},
 		Txt: []string{text},

@@ -32,12 +32,11 @@ func TestEarlierCopyGoesOn(t *testing.T) {
 	nodetest.Learn(t, s.Core, s.Replica, &failed, s.Now)
 	r := nodetest.Put(t, s.Core, s.Replica, change.Of(action.RollBack{Job: "web", ETag: s.Table.Job("web").ETag, Why: "it crashed"}), s.Now)
 	award := bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 3}}}
-	s.Machine.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
+	s.Machine.SetContainers([]action.Container{{Driver: "fake",
 		ID: "c1", State: runtime.Running, StartedAt: since, Health: runtime.Healthy,
 		Labels: runtime.Labels{
 			Job: "web", Incarnation: s.Table.Job("web").Incarnation(), Epoch: 1, Node: "a", Boot: "b1", TemplateHash: good,
-		},
-	}}}, nil, s.Now)
+		}}}, nil, s.Now)
 	accepted, refusals := s.Bidder.Accept("b", award, r, nil, s.Now)
 	if len(accepted) != 1 {
 		t.Fatalf("the node refuses the slot: %+v", refusals)
@@ -75,11 +74,10 @@ func TestGuestMakesRoom(t *testing.T) {
 		r := nodetest.Create(t, c, table, app, now)
 		runs(c.Table.Job("vpn"), c.Table.Job("vpn").Hash)
 		runs(c.Table.Job("app"), "old")
-		c.Machine.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
+		c.Machine.SetContainers([]action.Container{{Driver: "fake",
 			ID: "app", State: runtime.Running, StartedAt: now,
 			Labels: runtime.Labels{Job: "app", Incarnation: c.Table.Job("app").Incarnation(),
-				Epoch: 1, Node: "a", Boot: "b1", TemplateHash: "old"},
-		}}}, nil, now)
+				Epoch: 1, Node: "a", Boot: "b1", TemplateHash: "old"}}}, nil, now)
 		accepted, refusals := c.Bidder.Accept("b",
 			bidding.Award{Wire: wire.MaxVersion, Boot: "b2", Seq: 1, Slots: []bidding.AwardSlot{{Epoch: 2}}}, r, nil, now)
 		if len(accepted) != 1 {

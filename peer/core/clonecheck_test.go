@@ -29,9 +29,8 @@ type boot struct {
 
 func bootAtHome(t *testing.T, name string, foreign bool, now time.Time) *boot {
 	id, table, at := nodetest.ID("n1"), gossip.NewTable(record.Rules()), netip.MustParseAddrPort(homeAddress)
-	b := &boot{Member: members.Member{
-		ID: string(id), Boot: name, Started: now.UnixMilli(), Addr: at.Addr(), GossipPort: int(at.Port()), Status: members.Alive,
-	}}
+	b := &boot{
+		ID: string(id), Boot: name, Started: now.UnixMilli(), Addr: at.Addr(), GossipPort: int(at.Port()), Status: members.Alive}
 	b.Core = core.New(core.Config{
 		ID: id, Boot: name, Name: "n1", Started: now,
 		Cluster: atHome{nodetest.Cluster{Replica: table, Others: &[]members.Member{b.Member}}}, Log: testkit.Quiet(),

@@ -43,8 +43,8 @@ func TestContainerOfAnAttempt(t *testing.T) {
 	j := s.Table.Job("web")
 	s.Runs(j, "a", func(a *record.Assignment) { a.Stamp.Major, a.ContainerID = 3, "c1" })
 	held := func(id string, epoch uint64, state runtime.State) action.Container {
-		return action.Container{Driver: "fake", Container: runtime.Container{ID: id, State: state,
-			Labels: runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Epoch: epoch, Node: "a"}}}
+		return action.Container{Driver: "fake", ID: id, State: state,
+			Labels: runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Epoch: epoch, Node: "a"}}
 	}
 	removed := held("of a removed job of that name", 1, runtime.Running)
 	removed.Labels.Incarnation--

@@ -46,10 +46,9 @@ func TestEarlierRunsComeLate(t *testing.T) {
 		}
 	}
 	for run := range 3 {
-		held = append(held, action.Container{Driver: "fake", Container: runtime.Container{
+		held = append(held, action.Container{Driver: "fake",
 			ID: fmt.Sprint("c", run), State: runtime.Exited, FinishedAt: s.Now,
-			Labels: runtime.Labels{Job: "import", Incarnation: s.Table.Job("import").Incarnation(), Epoch: 1, Node: "a", Boot: "b1"},
-		}})
+			Labels: runtime.Labels{Job: "import", Incarnation: s.Table.Job("import").Incarnation(), Epoch: 1, Node: "a", Boot: "b1"}})
 		next, err := s.Editor().Next(change.Restart("import", api.WriteOptions{}), s.Now)
 		testkit.Must(t, err)
 		recs, err := next.Records(s.Now)

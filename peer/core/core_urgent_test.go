@@ -58,7 +58,7 @@ func TestPressesForTasks(t *testing.T) {
 	} {
 		f := nodetest.NewFleet(t, 2, 1, 1)
 		if tt.had {
-			f.Machine.SetContainers([]action.Container{{Container: runtime.Container{Labels: runtime.Labels{Job: "job-0"}}}}, nil, f.Now)
+			f.Machine.SetContainers([]action.Container{{Labels: runtime.Labels{Job: "job-0"}}}, nil, f.Now)
 		}
 		j, owner := f.Table.Job("job-0"), f.Nodes[tt.owner].ID
 		a := record.Assignment{State: tt.state, Hash: j.Hash, Key: j.Slot(0),

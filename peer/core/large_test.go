@@ -90,7 +90,7 @@ type modelledCluster struct {
 
 // newModelledCluster returns a cluster in which each service has one running task on a modelled node.
 func newModelledCluster(t testing.TB, nodes, services int) *modelledCluster {
-	m := &modelledCluster{Node: nodetest.Node{T: t, Now: nodetest.Now, Replica: gossip.NewTable(record.Rules())}}
+	m := &modelledCluster{T: t, Now: nodetest.Now, Replica: gossip.NewTable(record.Rules())}
 	m.gossip.Cluster = nodetest.Cluster{Replica: m.Replica, Others: new([]members.Member)}
 	m.gossip.byID = map[string]members.Member{}
 	for i := range nodes {

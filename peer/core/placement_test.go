@@ -224,9 +224,8 @@ func TestImageForOtherPlatforms(t *testing.T) {
 		t.Errorf("after an hour it refuses: %q", got)
 	}
 	old := runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Slot: 1, Epoch: 1, Node: nodetest.Here, TemplateHash: "old"}
-	c.Machine.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
-		ID: "x", State: runtime.Running, Labels: old,
-	}}}, nil, now)
+	c.Machine.SetContainers([]action.Container{{Driver: "fake",
+		ID: "x", State: runtime.Running, Labels: old}}, nil, now)
 	f := c.Prefetcher.Prepare(bidding.Award{Slots: []bidding.AwardSlot{{Slot: 1, Epoch: 2, StopFirst: true}}}, r, now.Add(time.Hour))
 	if f == nil {
 		t.Fatal("the node does not pull the image before it stops the old copy")

@@ -44,9 +44,9 @@ func holdTasks(f *nodetest.Fleet, cpus ...api.CPUs) {
 	var all []action.Container
 	for i, c := range cpus {
 		name := fmt.Sprint("gone-", i)
-		all = append(all, action.Container{Driver: "fake", Container: runtime.Container{
-			ID: name, State: runtime.Running, Labels: runtime.Labels{Job: name, Incarnation: 1, Epoch: 1, Resources: api.Resources{CPUs: c}},
-		}})
+		all = append(all, action.Container{Driver: "fake",
+			ID: name, State: runtime.Running,
+			Labels: runtime.Labels{Job: name, Incarnation: 1, Epoch: 1, Resources: api.Resources{CPUs: c}}})
 	}
 	f.Machine.SetContainers(all, nil, f.Now)
 }

@@ -99,8 +99,8 @@ func TestReadersEnd(t *testing.T) {
 	job, _ := c.Replica.Get(record.JobKey("backup"))
 	v := &nodetest.VolumeNode{Node: c.Node, JobRecord: job, Key: c.Table.Job("backup").Slot(0)}
 	v.Award(1)
-	held := action.Container{Driver: "fake", Container: runtime.Container{ID: "r", State: runtime.Running, StartedAt: c.Now,
-		Labels: runtime.Labels{Job: "backup", Incarnation: v.Key.Incarnation, Epoch: 1, Node: nodetest.ID("n1")}}}
+	held := action.Container{Driver: "fake", ID: "r", State: runtime.Running, StartedAt: c.Now,
+		Labels: runtime.Labels{Job: "backup", Incarnation: v.Key.Incarnation, Epoch: 1, Node: nodetest.ID("n1")}}
 	c.Machine.SetContainers([]action.Container{held}, nil, c.Now)
 	if got := c.Tasks.EndReaders([]string{"other"}, c.Now); len(got) != 0 {
 		t.Errorf("%v ends for a volume that it does not read", got)

@@ -26,7 +26,7 @@ func TestNoHookOutlastsTheLease(t *testing.T) {
 	nodetest.Put(t, n.Core, n.Replica, addPreStop(n), n.Now)
 	j := n.Table.Job("db")
 	labels := runtime.Labels{Job: "db", Incarnation: j.Incarnation(), Epoch: 1, TemplateHash: j.Hash}
-	h := action.Container{Driver: "fake", Container: runtime.Container{ID: "x", State: runtime.Running, Labels: labels}}
+	h := action.Container{Driver: "fake", ID: "x", State: runtime.Running, Labels: labels}
 	cancelled := false
 	beginsWithHooks := func() bool {
 		f := n.Flow(action.Stop{Container: h, Grace: time.Hour})

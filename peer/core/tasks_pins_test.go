@@ -25,10 +25,10 @@ func TestHomeFollowsADirectoryThatHasMoved(t *testing.T) {
 	value := `{"node":"` + string(nodetest.ID("n2")) + `","name":"n2","sources":["/srv/data"]}`
 	c.Take(gossip.Record{Key: "h/db/0", Value: []byte(value), Stamp: gossip.Stamp{Major: 5, Minor: 1, Writer: "b"}, Time: c.Now.UnixMilli()})
 	j := c.Table.Job("db")
-	c.Machine.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
+	c.Machine.SetContainers([]action.Container{{Driver: "fake",
 		ID: "x", State: runtime.Running, StartedAt: c.Now,
 		Labels: runtime.Labels{Cluster: "c", Job: "db", Incarnation: j.Incarnation(), Epoch: 1, Node: nodetest.ID("n1"), TemplateHash: j.Hash},
-	}}}, nil, c.Now)
+	}}, nil, c.Now)
 	for range 3 {
 		c.Now = c.Now.Add(10 * time.Second)
 		for _, a := range nodetest.Tick(c.Core, c.Now) {
@@ -99,11 +99,10 @@ func TestDataOfTheFirstReleaseIsClaimed(t *testing.T) {
 	r.Stamp.Minor++
 	c.Table.Apply(now, table.Load(now, r).Changed, nil)
 	j := c.Table.Job("web")
-	c.Machine.SetContainers([]action.Container{{Driver: "fake", Container: runtime.Container{
+	c.Machine.SetContainers([]action.Container{{Driver: "fake",
 		ID: "x", State: runtime.Running, StartedAt: now,
 		Labels: runtime.Labels{Cluster: "c", Job: "web", Incarnation: j.Incarnation(),
-			Epoch: 1, Node: "a", Boot: "b0", TemplateHash: j.Hash},
-	}}}, nil, now)
+			Epoch: 1, Node: "a", Boot: "b0", TemplateHash: j.Hash}}}, nil, now)
 	for range 3 {
 		now = now.Add(time.Second)
 		if slices.ContainsFunc(nodetest.Tick(c, now), func(a action.Action) bool { _, ok := a.(action.RecordPin); return ok }) {

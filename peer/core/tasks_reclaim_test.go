@@ -35,7 +35,7 @@ func newHealing(t *testing.T) *healing {
 	tags["synced"] = "yes"
 	all = []members.Member{{ID: string(here), Boot: "b1", Status: members.Alive, Tags: tags}, {ID: string(there), Boot: "b2", Status: members.Alive, Tags: tags}}
 	h.spec.Name, h.spec.Driver = "app", "fake"
-	h.held = action.Container{Driver: "fake", Container: runtime.Container{ID: "c2", State: runtime.Running, PID: 5, StartedAt: h.Now}}
+	h.held = action.Container{Driver: "fake", ID: "c2", State: runtime.Running, PID: 5, StartedAt: h.Now}
 	h.mine = record.Assignment{State: api.Running, ContainerID: "c2", PID: 5, StartedAt: h.Now, OwnedSinceEpoch: 2, Stamp: gossip.Stamp{Major: 2, Mid: string(here), Minor: 3, Writer: "w"}}
 	h.other = record.Assignment{State: api.Running, ContainerID: "c3", OwnedSinceEpoch: 3, Stamp: gossip.Stamp{Major: 3, Mid: string(there), Minor: 3, Writer: "w"}}
 	return h

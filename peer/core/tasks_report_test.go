@@ -199,9 +199,9 @@ func TestRecordSaysWhereATaskListens(t *testing.T) {
 		s := nodetest.NewServiceNode(t, time.Now())
 		j := s.Table.Job("web")
 		s.Runs(j, "a", func(a *record.Assignment) { a.ContainerID, a.PID, a.OpenPorts, a.StartedAt = "c2", 5, "7", now })
-		h := action.Container{Driver: "fake", Container: runtime.Container{
-			ID: "c2", State: runtime.Running, PID: 5, StartedAt: now, Labels: runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Epoch: 2, Node: "a", TemplateHash: j.Hash},
-		}}
+		h := action.Container{Driver: "fake",
+			ID: "c2", State: runtime.Running, PID: 5, StartedAt: now,
+			Labels: runtime.Labels{Job: "web", Incarnation: j.Incarnation(), Epoch: 2, Node: "a", TemplateHash: j.Hash}}
 		tt.change(&h.Container)
 		s.Machine.SetContainers([]action.Container{h}, nil, now)
 		before := s.Table.Slot(j.Slot(0)).Stamp

@@ -128,7 +128,7 @@ func TestTransferEndsIfItGetsNoFurther(t *testing.T) {
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		source := images.Source{Node: p.other.Host.ID(), Image: runtime.Image{ID: idOf(nil)}}
+		source := images.Source{Node: p.other.Host.ID(), ID: idOf(nil)}
 		if err := p.Transfer(ctx, "app:1", []images.Source{source}, func(string) {}); err == nil || ctx.Err() != nil {
 			t.Errorf("got %v after %d requests, want that the transfer gives up", err, requests.Load())
 		}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/api/testkit"
 	"github.com/exitae337/orchestergo/peer/peertest"
 )
 

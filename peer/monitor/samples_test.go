@@ -14,9 +14,9 @@ import (
 func TestSampleOfNewTasks(t *testing.T) {
 	now := time.Now()
 	listing := action.Listing{Containers: []action.Container{
-		{Container: runtime.Container{ID: "old", State: runtime.Running, StartedAt: now.Add(-time.Hour)}},
-		{Container: runtime.Container{ID: "exited", State: runtime.Exited, StartedAt: now}},
-		{Container: runtime.Container{ID: "new", State: runtime.Running, StartedAt: now}},
+		{ID: "old", State: runtime.Running, StartedAt: now.Add(-time.Hour)},
+		{ID: "exited", State: runtime.Exited, StartedAt: now},
+		{ID: "new", State: runtime.Running, StartedAt: now},
 	}}
 	growing, settled := newTasks(listing, now)
 	if len(growing.Containers) != 1 || settled != 1 {
@@ -24,7 +24,7 @@ func TestSampleOfNewTasks(t *testing.T) {
 	}
 
 	last := world.MemorySample{Total: 1000, Available: 500, Tasks: map[string]api.Bytes{"old": 100, "exited": 30, "new": 10}}
-	got := amendSample(last, listing, []MeasuredTask{{Container: growing.Containers[0].Container, Stats: runtime.Stats{Memory: 200}}})
+	got := amendSample(last, listing, []MeasuredTask{{Container: growing.Containers[0].Container, Memory: 200}})
 	want := world.MemorySample{Total: 1000, Available: 340, Tasks: map[string]api.Bytes{"old": 100, "new": 200}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

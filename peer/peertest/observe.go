@@ -137,9 +137,9 @@ func (n *Node) Alarms() string {
 	n.Cluster.T.Helper()
 	cluster, err := n.Agent.Cluster(n.Cluster.T.Context())
 	testkit.Must(n.Cluster.T, err)
-	codes := ""
+	var codes strings.Builder
 	for _, a := range cluster.Alarms {
-		codes += a.Code + " "
+		codes.WriteString(a.Code + " ")
 	}
-	return codes
+	return codes.String()
 }

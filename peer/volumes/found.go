@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
 	"github.com/exitae337/orchestergo/runtime"
 )
@@ -33,7 +32,7 @@ func (m *Manager) findVolume(ctx context.Context, name string, scanLimit int) (*
 
 	access := api.Access{Volumes: []api.Volume{{Type: "volume", Driver: existing.Driver, Options: existing.Options}}}
 	find := &policy.Find{
-		FoundVolume: bidding.FoundVolume{Volume: name},
+		Volume:      name,
 		Incarnation: existing.Made,
 		Foreign:     existing.Made == 0 && !existing.OfTask,
 		Restricted:  existing.Made == 0 || slices.Contains(access.Needs(), api.AllowHostMounts),

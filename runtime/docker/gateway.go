@@ -192,7 +192,7 @@ func (d *Driver) startGateway(ctx context.Context, addresses netip.Prefix) error
 		LogConfig:      container.LogConfig{Type: "json-file", Config: map[string]string{"max-size": "1m"}},
 		OomScoreAdj:    min(0, d.agentOOM), // all tasks of the node need it, and its death would free little
 		// No limit of memory: the kernel counts the buffers of the agent's connections as the gateway's.
-		Resources: container.Resources{PidsLimit: &threads},
+		PidsLimit: &threads,
 	}
 	return d.engine.Do(ctx, launchTime, func(ctx context.Context, conn *engine.Conn) error {
 		image, err := d.gatewayImage(ctx, conn)

@@ -41,7 +41,7 @@ type netRig struct {
 func newNetRig(t *testing.T) *netRig {
 	t.Helper()
 	cli, program := dockertest.Client(t), dockertest.Program(t)
-	r := &netRig{rig: rig{cli: cli, image: dockertest.SharedImage(t, cli), cluster: dockertest.Cluster(t, cli)}}
+	r := &netRig{cli: cli, image: dockertest.SharedImage(t, cli), cluster: dockertest.Cluster(t, cli)}
 	folder := filepath.Join(t.TempDir(), strings.Repeat("long", 30), "gateway") // longer than the path of a socket may be
 	r.cfg = docker.Config{Cluster: r.cluster, Node: node, Key: key, Gateway: folder, GatewayProgram: program}
 	r.restart(t)
@@ -241,7 +241,7 @@ func (r *netRig) testClients(t *testing.T) {
 		})
 		return strings.TrimSpace(string(b))
 	}
-	gateway := strings.Split(ask(netip.AddrPort{}), ":")[0]
+	gateway, _, _ := strings.Cut(ask(netip.AddrPort{}), ":")
 	if got := ask(netip.MustParseAddrPort("203.0.113.9:4711")); got != "203.0.113.9:4711" {
 		t.Errorf("the server sees %s, want 203.0.113.9:4711", got)
 	}

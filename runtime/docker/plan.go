@@ -76,7 +76,7 @@ func planOf(spec runtime.Spec, netRaw bool) (plan, error) {
 	pids := cmp.Or(spec.Options.PidsLimit, maxProcesses)
 	p.host = &container.HostConfig{
 		RestartPolicy: container.RestartPolicy{Name: container.RestartPolicyDisabled},
-		Resources:     container.Resources{PidsLimit: &pids},
+		PidsLimit:     &pids,
 	}
 	p.confine(spec.Access, netRaw)
 	p.keepEmpty(spec.KeepEmpty)

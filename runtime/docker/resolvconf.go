@@ -85,11 +85,12 @@ func (d *Driver) writeResolvConf(file string, dns netip.Addr) error {
 // resolvConfOf returns the text of a resolv.conf that names dns as the server and has the search domains of the resolv.conf other. It
 // sets ndots:0, as the engine does, so that names are first looked up as they are.
 func resolvConfOf(other string, dns netip.Addr) string {
-	text := "nameserver " + dns.String() + "\noptions ndots:0\n"
+	var text strings.Builder
+	text.WriteString("nameserver " + dns.String() + "\noptions ndots:0\n")
 	for line := range strings.Lines(other) {
 		if f := strings.Fields(line); len(f) > 1 && (f[0] == "search" || f[0] == "domain") {
-			text += strings.Join(f, " ") + "\n"
+			text.WriteString(strings.Join(f, " ") + "\n")
 		}
 	}
-	return text
+	return text.String()
 }

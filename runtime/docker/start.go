@@ -156,8 +156,7 @@ func (d *Driver) startNew(
 // provideImage gets the image of p if failure, an error of create, says that it is missing or for another platform.
 // It returns nil if create is worth another try, and failure itself if that is not about the image.
 func (d *Driver) provideImage(ctx context.Context, p *plan, failure error, progress func(api.TaskState, string)) error {
-	var other *image.PlatformError
-	if errors.As(failure, &other) {
+	if other, ok := errors.AsType[*image.PlatformError](failure); ok {
 		p.asIs = true
 		return d.images.Replace(ctx, p.image, other, progress)
 	}

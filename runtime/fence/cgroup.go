@@ -182,7 +182,7 @@ func pidsBelow(dir string) (out []int, err error) {
 			return err
 		}
 		b, err := os.ReadFile(filepath.Join(path, "cgroup.procs"))
-		for _, word := range strings.Fields(string(b)) {
+		for word := range strings.FieldsSeq(string(b)) {
 			if pid, err := strconv.Atoi(word); err == nil && pid > 1 {
 				out = append(out, pid)
 			}

@@ -116,8 +116,7 @@ func lookPath(word, path string) (string, error) {
 func runnable(file string) error {
 	info, err := os.Stat(file)
 	if err != nil {
-		var errno unix.Errno
-		if errors.As(err, &errno) {
+		if errno, ok := errors.AsType[unix.Errno](err); ok {
 			return errno // without the path, since the caller names the command
 		}
 		return err

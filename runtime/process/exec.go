@@ -111,8 +111,7 @@ func (d *Driver) startDetached(cmd *exec.Cmd, e api.Exec) api.ExecEnd {
 // notRun returns the result of a command that could not be started because of err: exit code 127 if its program is missing, and else
 // 126.
 func notRun(e api.Exec, err error) api.ExecEnd {
-	var named *os.PathError
-	if errors.As(err, &named) { // the Reason names the program already
+	if named, ok := errors.AsType[*os.PathError](err); ok { // the Reason names the program already
 		err = named.Err
 	}
 	end := api.ExecEnd{ExitCode: api.ExitCannotInvoke, Reason: fmt.Sprintf("cannot run %q: %v", e.Command[0], err)}

@@ -400,8 +400,8 @@ func lastLines(f *os.File, size int64, n int) (int64, error) {
 		if _, err := f.ReadAt(b, from); err != nil && !errors.Is(err, io.EOF) {
 			return 0, err
 		}
-		for i := len(b) - 1; i >= 0; i-- {
-			if b[i] != '\n' || from+int64(i) == size-1 { // no line follows the last newline
+		for i, v := range slices.Backward(b) {
+			if v != '\n' || from+int64(i) == size-1 { // no line follows the last newline
 				continue
 			}
 			n--

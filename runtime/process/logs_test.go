@@ -101,7 +101,7 @@ func TestLogsProperty(t *testing.T) {
 		}
 		word := rapid.StringMatching(`[a-zä]{1,3}`).Draw(t, "searched")
 		var found []string
-		for _, line := range strings.Split(strings.TrimSuffix(files["stdout"], "\n"), "\n") {
+		for line := range strings.SplitSeq(strings.TrimSuffix(files["stdout"], "\n"), "\n") {
 			if strings.Contains(line, word) {
 				found = append(found, line)
 			}

@@ -71,7 +71,9 @@ func (r *Reader) walkStruct(v reflect.Value, of subject) {
 	}
 
 	r.redactFields(pointer, of)
-	for i := range v.NumField() {
+
+	count := v.NumField() // Value.Fields is slower, since it also describes each field
+	for i := range count {
 		r.walk(v.Field(i), of)
 	}
 }

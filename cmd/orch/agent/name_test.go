@@ -13,7 +13,7 @@ func TestNodeKeepsItsNameWhenItsHostGetsAnother(t *testing.T) {
 	defer func() { testkit.Must(t, dir.Close()) }()
 	for _, start := range []struct{ host, given, want string }{{"old", "", "old"}, {"new", "", "old"},
 		{"new", "n1", "n1"}, {"third", "", "n1"}} {
-		a := &agent{Config: Config{Hostname: start.host, Name: start.given, Log: testkit.Quiet()}, dir: dir}
+		a := &agent{Hostname: start.host, Name: start.given, Log: testkit.Quiet(), dir: dir}
 		a.loadIdentity("cluster")
 		a.store(identity.Settings{Cluster: "cluster", Name: a.known.name})
 		if got := a.name(); got != start.want {

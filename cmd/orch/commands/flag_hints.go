@@ -55,8 +55,7 @@ func flagError(cmd *cobra.Command, err error) error {
 		return cli.NoSuchCommand(cmd, words)
 	}
 	wrong := exit.Usagef("%s", err)
-	var unknown *pflag.NotExistError
-	if errors.As(err, &unknown) {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		name := unknown.GetSpecifiedName()
 		wrong.Hint = cmp.Or(flagHints[cmd.CommandPath()][name], composeFlagHint(cmd, name), flagHints["orch"][name], similarFlags(cmd, name))
 	}

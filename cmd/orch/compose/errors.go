@@ -130,11 +130,11 @@ func (p *Project) locate(text string) string {
 // unset returns " (NAME is not set)" for each unset variable that the value at that path uses, to append to a message.
 // Without a path, it names all unset variables.
 func (p *Project) unset(path []string) string {
-	text := ""
+	var text strings.Builder
 	for _, w := range p.Warnings {
 		if m := notSet.FindStringSubmatch(w); m != nil && (path == nil || strings.Contains(p.text(path), m[1])) {
-			text += fmt.Sprintf(" (%s is not set)", m[1])
+			fmt.Fprintf(&text, " (%s is not set)", m[1])
 		}
 	}
-	return text
+	return text.String()
 }

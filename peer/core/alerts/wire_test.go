@@ -120,7 +120,7 @@ func TestConditionsOnTheWire(t *testing.T) {
 
 func TestConditionOfALaterReleaseMakesNoAlert(t *testing.T) {
 	h := newHomes("a1", "a2")
-	sent := alerts.Report{Boot: "a", Seq: 1, Conditions: []alerts.AgedCondition{{Encoded: alerts.Encoded{Kind: "later"}}}}
+	sent := alerts.Report{Boot: "a", Seq: 1, Conditions: []alerts.AgedCondition{{Kind: "later"}}}
 	h.reports[idOf("a2")] = alerts.ReceivedConditions{}.With(sent, h.now).Conditions(h.now)
 	if got := alerts.List(h.input()); len(got) > 0 {
 		t.Errorf("got %+v, want no alert", got)

@@ -113,7 +113,7 @@ func accessOf(jobs []api.Job) access {
 		// A guarded path rejects all clients, unless a claim replaces this verdict.
 		for _, guarded := range job.GuardedPaths() {
 			if names[guarded.Name] {
-				a.verdicts[placeOf(guarded)] = verdict{claim: claim{project: project}, isProtected: true}
+				a.verdicts[placeOf(guarded)] = verdict{project: project, isProtected: true}
 			}
 		}
 	}

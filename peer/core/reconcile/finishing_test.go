@@ -32,7 +32,7 @@ func TestMayFinish(t *testing.T) {
 		{"replaced for another reason", func(_ *State, f *world.Finishing) { f.WasSpread = false }, false},
 	} {
 		job := &record.Job{Hash: "first"}
-		container := action.Container{Container: runtime.Container{ID: "c1", Labels: runtime.Labels{Job: "web", TemplateHash: job.Hash}}}
+		container := action.Container{ID: "c1", Labels: runtime.Labels{Job: "web", TemplateHash: job.Hash}}
 		state := State{
 			Now:                time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC),
 			Jobs:               index.MapOf(map[string]*record.Job{"web": job}),

@@ -25,7 +25,7 @@ func TestLabelStamp(t *testing.T) {
 		epoch := rapid.Uint64Range(2, bidding.MaxEpoch-1).Draw(t, "epoch")
 		boot := rapid.StringMatching(`[a-z2-7]{8}`)
 		l := &reconcile.State{Self: me}
-		h := &action.Container{Container: runtime.Container{Labels: runtime.Labels{Epoch: epoch, Boot: boot.Draw(t, "boot")}}}
+		h := &action.Container{Labels: runtime.Labels{Epoch: epoch, Boot: boot.Draw(t, "boot")}}
 		label := (*reconcile.State).LabelStamp(l, h)
 		written := gossip.Stamp{Major: epoch, Mid: string(me), Minor: rapid.Uint64Range(1, math.MaxUint64).Draw(t, "n"),
 			Writer: string(me) + "." + boot.Draw(t, "later boot")}
@@ -43,8 +43,8 @@ func TestLabelStamp(t *testing.T) {
 // If a node cannot read the record of a job, it leaves the containers of that job alone. It ends
 // only containers of jobs that nobody knows, and of earlier lives.
 func TestContainersOfAnUnreadableJob(t *testing.T) {
-	held := action.Container{Driver: "process", Container: runtime.Container{ID: "c", State: runtime.Running,
-		Labels: runtime.Labels{Job: "web", Incarnation: 7, Slot: 0, Epoch: 2, Node: "me"}}}
+	held := action.Container{Driver: "process", ID: "c", State: runtime.Running,
+		Labels: runtime.Labels{Job: "web", Incarnation: 7, Slot: 0, Epoch: 2, Node: "me"}}
 	ended := held
 	ended.ID, ended.State = "d", runtime.Exited
 	unread := false

@@ -17,8 +17,8 @@ import (
 func TestReconcileGuest(t *testing.T) {
 	vpn := nodetest.Job("vpn", 1)
 	owner := func(w *localWorld, id string, state runtime.State, network string) {
-		h := action.Container{Driver: "process", Container: runtime.Container{ID: id, State: state, PID: 7, StartedAt: w.Now,
-			Network: network, Labels: runtime.Labels{Job: "vpn", Incarnation: 7, Epoch: 1, TemplateHash: vpn.Hash}}}
+		h := action.Container{Driver: "process", ID: id, State: state, PID: 7, StartedAt: w.Now,
+			Network: network, Labels: runtime.Labels{Job: "vpn", Incarnation: 7, Epoch: 1, TemplateHash: vpn.Hash}}
 		w.Containers = append(w.Containers, h)
 		w.Slots[vpn.Slot(0)] = &record.Assignment{State: api.Running, Hash: vpn.Hash, ContainerID: id, PID: 7,
 			StartedAt: w.Now, Key: vpn.Slot(0), Stamp: gossip.Stamp{Major: 1, Mid: string(me), Minor: 1}}

@@ -92,11 +92,10 @@ func (w *localWorld) change() {
 
 // held adds a container of slot 0, made from the current specification.
 func (w *localWorld) held(id string, epoch uint64, state runtime.State) *action.Container {
-	h := action.Container{Driver: "fake", Container: runtime.Container{
+	h := action.Container{Driver: "fake",
 		ID: id, State: state, PID: 5, StartedAt: w.Now.Add(-time.Minute),
 		Labels: runtime.Labels{Job: "web", Incarnation: 7, Epoch: epoch, Node: me,
-			Boot: "old", TemplateHash: w.job.Hash, StopTimeout: api.Duration(4 * time.Second)},
-	}}
+			Boot: "old", TemplateHash: w.job.Hash, StopTimeout: api.Duration(4 * time.Second)}}
 	if state == runtime.Exited {
 		h.PID, h.FinishedAt, h.ExitCode = 0, w.Now.Add(-time.Minute), 1
 	}

@@ -14,7 +14,7 @@ import (
 func TestSidecarLeavesOnlyAStoppingServer(t *testing.T) {
 	instance := func(id string, epoch uint64, stopping bool) action.Container {
 		labels := runtime.Labels{Job: "app", Epoch: epoch}
-		return action.Container{Container: runtime.Container{ID: id, State: runtime.Running, Labels: labels}, Stopping: stopping}
+		return action.Container{ID: id, State: runtime.Running, Labels: labels, Stopping: stopping}
 	}
 	both := []action.Container{instance("old", 1, true), instance("new", 2, false)}
 	site := api.Job{Name: "app", Domains: []api.Domain{{Name: "app.test"}}}

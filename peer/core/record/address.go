@@ -26,7 +26,9 @@ type Address struct {
 
 // AddressKind declares the records ip/ADDRESS.
 var AddressKind = declare(Kind[netip.Addr, *Address]{
-	Traits:   Traits{Prefix: AddressPrefix, Subject: subjectWithNoun("floating address"), Created: incarnationOf},
+	Prefix:   AddressPrefix,
+	Subject:  subjectWithNoun("floating address"),
+	Created:  incarnationOf,
 	ParseKey: parseAddressKey,
 	Decode:   decodeAddress,
 	Restore: func(a *Address, fresh gossip.Stamp) {

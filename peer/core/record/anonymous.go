@@ -91,9 +91,10 @@ const (
 
 // AnonymousKind declares the records av/JOB/SLOT. A restored cluster has other nodes, so a restore drops them.
 var AnonymousKind = declare(Kind[PinKey, *AnonymousSet]{
-	Traits:   Traits{Prefix: AnonymousPrefix, Transient: true},
-	ParseKey: parseAnonymousKey,
-	Decode:   decodeAnonymousSet,
+	Prefix:    AnonymousPrefix,
+	Transient: true,
+	ParseKey:  parseAnonymousKey,
+	Decode:    decodeAnonymousSet,
 })
 
 func (s *AnonymousSet) stamp() *gossip.Stamp { return &s.Stamp }

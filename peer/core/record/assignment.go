@@ -157,12 +157,10 @@ type Assignment struct {
 // SlotKind declares the records a/JOB/INCARNATION/SLOT. Each is kept for as long as its job has that incarnation. The tombstone of a
 // removed job keeps its slots in the table for a while, so all nodes can see the last tasks stop.
 var SlotKind = declare(Kind[SlotKey, *Assignment]{
-	Traits: Traits{
-		Prefix: SlotPrefix,
-		Parent: func(key string) (string, int64, error) {
-			k, err := ParseSlotKey(key)
-			return JobKey(k.Job), k.Incarnation, err
-		},
+	Prefix: SlotPrefix,
+	Parent: func(key string) (string, int64, error) {
+		k, err := ParseSlotKey(key)
+		return JobKey(k.Job), k.Incarnation, err
 	},
 	ParseKey:   ParseSlotKey,
 	Decode:     DecodeAssignment,

@@ -51,13 +51,11 @@ type ScalingPeriod struct {
 
 // CountKind declares the records k/JOB/INCARNATION.
 var CountKind = declare(Kind[CountKey, *Count]{
-	Traits: Traits{
-		Prefix:    CountPrefix,
-		Transient: true,
-		Parent: func(key string) (string, int64, error) {
-			k, err := parseCountKey(key)
-			return JobKey(k.Job), k.Incarnation, err
-		},
+	Prefix:    CountPrefix,
+	Transient: true,
+	Parent: func(key string) (string, int64, error) {
+		k, err := parseCountKey(key)
+		return JobKey(k.Job), k.Incarnation, err
 	},
 	ParseKey: parseCountKey,
 	Decode:   decodeCount,

@@ -40,7 +40,7 @@ func TestScheduleNext(t *testing.T) {
 			t.Fatal(err)
 		}
 		var got []string
-		for range strings.Fields(tt.want) {
+		for range strings.FieldsSeq(tt.want) {
 			at = s.Next(at)
 			got = append(got, at.Format("01-02T15:04"))
 		}

@@ -52,9 +52,10 @@ type Delivery struct {
 
 // DeliveryKind declares the records nd/RECEIVER/WRITER. An unreadable record is ignored, which may repeat a message.
 var DeliveryKind = declare(Kind[DeliveryKey, *Delivery]{
-	Traits:   Traits{Prefix: DeliveryPrefix, Transient: true},
-	ParseKey: ParseDeliveryKey,
-	Decode:   decodeDelivery,
+	Prefix:    DeliveryPrefix,
+	Transient: true,
+	ParseKey:  ParseDeliveryKey,
+	Decode:    decodeDelivery,
 })
 
 func (d *Delivery) stamp() *gossip.Stamp { return &d.Stamp }

@@ -84,9 +84,10 @@ type Dismissal struct {
 
 // DismissalKind declares the records d/KIND/NAME. An unreadable record dismisses nothing.
 var DismissalKind = declare(Kind[DismissalKey, *Dismissal]{
-	Traits:   Traits{Prefix: DismissalPrefix, Transient: true},
-	ParseKey: ParseDismissalKey,
-	Decode:   decodeDismissal,
+	Prefix:    DismissalPrefix,
+	Transient: true,
+	ParseKey:  ParseDismissalKey,
+	Decode:    decodeDismissal,
 })
 
 func (d *Dismissal) stamp() *gossip.Stamp { return &d.Stamp }

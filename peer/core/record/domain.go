@@ -38,9 +38,11 @@ type Certificate struct {
 
 // CertificateKind declares the records c/NAME.
 var CertificateKind = declare(Kind[string, *Certificate]{
-	Traits:   Traits{Prefix: CertificatePrefix, Subject: subjectWithNoun("the certificate of"), SealedPartName: "this certificate"},
-	ParseKey: nameIn[string],
-	Decode:   decodeCertificate,
+	Prefix:         CertificatePrefix,
+	Subject:        subjectWithNoun("the certificate of"),
+	SealedPartName: "this certificate",
+	ParseKey:       nameIn[string],
+	Decode:         decodeCertificate,
 	Seal: func(c *Certificate, seal Sealer) (*Certificate, bool) {
 		content, changed := seal(CertificateSealName(c.Name), SealedValue{Sealed: c.Sealed})
 		next := *c
@@ -99,9 +101,10 @@ type Order struct {
 
 // OrderKind declares the records o/NAME.
 var OrderKind = declare(Kind[string, *Order]{
-	Traits:   Traits{Prefix: OrderPrefix, Transient: true},
-	ParseKey: nameIn[string],
-	Decode:   decodeOrder,
+	Prefix:    OrderPrefix,
+	Transient: true,
+	ParseKey:  nameIn[string],
+	Decode:    decodeOrder,
 })
 
 func (o *Order) stamp() *gossip.Stamp { return &o.Stamp }
@@ -147,9 +150,11 @@ type DomainSettings struct {
 
 // DomainSettingsKind declares the record with the key "domains".
 var DomainSettingsKind = declare(Kind[string, *DomainSettings]{
-	Traits:   Traits{Prefix: DomainSettingsKey, Subject: func(string) string { return "the domain settings" }, HasPrecedence: true},
-	ParseKey: nameIn[string],
-	Decode:   decodeDomainSettings,
+	Prefix:        DomainSettingsKey,
+	Subject:       func(string) string { return "the domain settings" },
+	HasPrecedence: true,
+	ParseKey:      nameIn[string],
+	Decode:        decodeDomainSettings,
 	Restore: func(s *DomainSettings, fresh gossip.Stamp) {
 		s.ExposedAccount = "" // the new cluster must not revoke what the former one serves
 		s.Stamp = fresh

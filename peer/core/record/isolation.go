@@ -31,10 +31,12 @@ func (i *Isolation) IsLimited() bool { return i.IsDefault && !i.Isolated }
 
 // IsolationKind declares the record with the key "isolation".
 var IsolationKind = declare(Kind[string, *Isolation]{
-	Traits:   Traits{Prefix: IsolationKey, Subject: func(string) string { return "the network isolation setting" }, HasPrecedence: true},
-	ParseKey: nameIn[string],
-	Decode:   decodeIsolation,
-	Restore:  func(i *Isolation, fresh gossip.Stamp) { i.Stamp = fresh },
+	Prefix:        IsolationKey,
+	Subject:       func(string) string { return "the network isolation setting" },
+	HasPrecedence: true,
+	ParseKey:      nameIn[string],
+	Decode:        decodeIsolation,
+	Restore:       func(i *Isolation, fresh gossip.Stamp) { i.Stamp = fresh },
 })
 
 func (i *Isolation) stamp() *gossip.Stamp { return &i.Stamp }

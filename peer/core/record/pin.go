@@ -101,7 +101,8 @@ func (p *Pin) Overrides(kind Override, attempt *Assignment) bool {
 
 // PinKind declares the records h/JOB/SLOT.
 var PinKind = declare(Kind[PinKey, *Pin]{
-	Traits:   Traits{Prefix: PinPrefix, Created: func(r gossip.Record) int64 { return r.Time }},
+	Prefix:   PinPrefix,
+	Created:  func(r gossip.Record) int64 { return r.Time },
 	ParseKey: ParsePinKey,
 	Decode:   DecodePin,
 })

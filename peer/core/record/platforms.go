@@ -44,9 +44,10 @@ type Platforms struct {
 
 // PlatformsKind declares the records i/HASH.
 var PlatformsKind = declare(Kind[PlatformsKey, *Platforms]{
-	Traits:   Traits{Prefix: PlatformsPrefix, Transient: true},
-	ParseKey: nameIn[PlatformsKey],
-	Decode:   decodePlatforms,
+	Prefix:    PlatformsPrefix,
+	Transient: true,
+	ParseKey:  nameIn[PlatformsKey],
+	Decode:    decodePlatforms,
 })
 
 func (p *Platforms) stamp() *gossip.Stamp { return &p.Stamp }

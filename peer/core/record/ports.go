@@ -122,7 +122,7 @@ func filterPorts(list string, keep func(port int) bool) string {
 // write.
 func ParsePorts(listens string) []int {
 	ports := []int{}
-	for _, word := range strings.Fields(listens) {
+	for word := range strings.FieldsSeq(listens) {
 		port, err := strconv.ParseUint(word, 10, 16)
 		if err != nil || port == 0 {
 			continue

@@ -61,7 +61,8 @@ type ReleasedService struct {
 
 // ProjectReleaseKind declares the records r/PROJECT/ID.
 var ProjectReleaseKind = declare(Kind[ProjectKey, *ProjectRelease]{
-	Traits:   Traits{Prefix: ProjectReleasePrefix, Created: incarnationOf},
+	Prefix:   ProjectReleasePrefix,
+	Created:  incarnationOf,
 	ParseKey: parseProjectKey,
 	Decode:   decodeProjectRelease,
 	Restore:  func(r *ProjectRelease, fresh gossip.Stamp) { r.Stamp = fresh },
@@ -99,7 +100,8 @@ type ReleasedJob struct {
 
 // ReleasedJobKind declares the records rj/PROJECT/ID.
 var ReleasedJobKind = declare(Kind[ProjectKey, *ReleasedJob]{
-	Traits:   Traits{Prefix: ReleasedJobPrefix, Created: incarnationOf},
+	Prefix:   ReleasedJobPrefix,
+	Created:  incarnationOf,
 	ParseKey: parseProjectKey,
 	Decode:   decodeReleasedJob,
 	Restore:  func(j *ReleasedJob, fresh gossip.Stamp) { j.Stamp = fresh },
@@ -141,9 +143,10 @@ type ProjectLock struct {
 
 // ProjectLockKind declares the records rl/PROJECT.
 var ProjectLockKind = declare(Kind[string, *ProjectLock]{
-	Traits:   Traits{Prefix: ProjectLockPrefix, Transient: true},
-	ParseKey: nameIn[string],
-	Decode:   decodeProjectLock,
+	Prefix:    ProjectLockPrefix,
+	Transient: true,
+	ParseKey:  nameIn[string],
+	Decode:    decodeProjectLock,
 })
 
 func (l *ProjectLock) stamp() *gossip.Stamp { return &l.Stamp }

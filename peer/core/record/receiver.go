@@ -31,17 +31,15 @@ type Receiver struct {
 // ReceiverKind declares the records n/NAME. An unreadable record becomes a receiver without a URL. It replaces the previous version,
 // because the unreadable write may have disabled the receiver.
 var ReceiverKind = declare(Kind[string, *Receiver]{
-	Traits: Traits{
-		Prefix:          ReceiverPrefix,
-		Subject:         subjectWithNoun("receiver"),
-		Created:         incarnationOf,
-		SealedPartName:  "its URL",
-		ResealWhenReady: true,
-		HasPrecedence:   true,
-	},
-	ParseKey:   nameIn[string],
-	Decode:     decodeReceiver,
-	Unreadable: func(r gossip.Record, _ error) *Receiver { return blankReceiver(r) },
+	Prefix:          ReceiverPrefix,
+	Subject:         subjectWithNoun("receiver"),
+	Created:         incarnationOf,
+	SealedPartName:  "its URL",
+	ResealWhenReady: true,
+	HasPrecedence:   true,
+	ParseKey:        nameIn[string],
+	Decode:          decodeReceiver,
+	Unreadable:      func(r gossip.Record, _ error) *Receiver { return blankReceiver(r) },
 	Seal: func(r *Receiver, seal Sealer) (*Receiver, bool) {
 		url, changed := seal(ReceiverSealName(r.Name), r.SealedURL())
 		next := *r

@@ -44,9 +44,10 @@ type Removal struct {
 
 // RemovalKind declares the records b/ID. A restored cluster has another secret, so it needs none of them.
 var RemovalKind = declare(Kind[api.NodeID, *Removal]{
-	Traits:   Traits{Prefix: RemovalPrefix, Transient: true},
-	ParseKey: nameIn[api.NodeID],
-	Decode:   DecodeRemoval,
+	Prefix:    RemovalPrefix,
+	Transient: true,
+	ParseKey:  nameIn[api.NodeID],
+	Decode:    DecodeRemoval,
 })
 
 func (r *Removal) stamp() *gossip.Stamp { return &r.Stamp }

@@ -19,10 +19,12 @@ type RequestLog struct {
 
 // RequestLogKind declares the record with the key "request-log".
 var RequestLogKind = declare(Kind[string, *RequestLog]{
-	Traits:   Traits{Prefix: RequestLogKey, Subject: func(string) string { return "the request log settings" }, HasPrecedence: true},
-	ParseKey: nameIn[string],
-	Decode:   decodeRequestLog,
-	Restore:  func(l *RequestLog, fresh gossip.Stamp) { l.Stamp = fresh },
+	Prefix:        RequestLogKey,
+	Subject:       func(string) string { return "the request log settings" },
+	HasPrecedence: true,
+	ParseKey:      nameIn[string],
+	Decode:        decodeRequestLog,
+	Restore:       func(l *RequestLog, fresh gossip.Stamp) { l.Stamp = fresh },
 })
 
 func (l *RequestLog) stamp() *gossip.Stamp { return &l.Stamp }

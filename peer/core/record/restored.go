@@ -54,7 +54,7 @@ type Origin struct {
 
 // OriginKind declares the record with the key "origin".
 var OriginKind = declare(Kind[string, *Origin]{
-	Traits:   Traits{Prefix: OriginKey},
+	Prefix:   OriginKey,
 	ParseKey: nameIn[string],
 	Decode:   DecodeOrigin,
 })

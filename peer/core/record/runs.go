@@ -46,9 +46,10 @@ func (r *Runs) FailedLookupOf(job *Job) FailedLookup {
 
 // RunsKind declares the records e/JOB.
 var RunsKind = declare(Kind[string, *Runs]{
-	Traits:   Traits{Prefix: RunsPrefix, Transient: true},
-	ParseKey: nameIn[string],
-	Decode:   decodeRuns,
+	Prefix:    RunsPrefix,
+	Transient: true,
+	ParseKey:  nameIn[string],
+	Decode:    decodeRuns,
 })
 
 func (r *Runs) stamp() *gossip.Stamp { return &r.Stamp }

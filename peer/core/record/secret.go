@@ -42,11 +42,13 @@ type Secret struct {
 
 // SecretKind declares the records s/NAME.
 var SecretKind = declare(Kind[string, *Secret]{
-	Traits: Traits{
-		Prefix: SecretPrefix, Subject: subjectWithNoun("secret"), Created: incarnationOf, SealedPartName: "this secret", HasPrecedence: true,
-	},
-	ParseKey: nameIn[string],
-	Decode:   DecodeSecret,
+	Prefix:         SecretPrefix,
+	Subject:        subjectWithNoun("secret"),
+	Created:        incarnationOf,
+	SealedPartName: "this secret",
+	HasPrecedence:  true,
+	ParseKey:       nameIn[string],
+	Decode:         DecodeSecret,
 	Seal: func(s *Secret, seal Sealer) (*Secret, bool) {
 		changed := false
 		next := *s

@@ -56,9 +56,11 @@ type Deployed struct {
 
 // DeployedKind declares the records f/PROJECT/SECRET/VERSION. They are not quarantined: one that comes back is collected again.
 var DeployedKind = declare(Kind[DeployedKey, *Deployed]{
-	Traits:   Traits{Prefix: DeployedPrefix, Subject: subjectWithNoun("deployed value"), SealedPartName: "this value"},
-	ParseKey: parseDeployedKey,
-	Decode:   DecodeDeployed,
+	Prefix:         DeployedPrefix,
+	Subject:        subjectWithNoun("deployed value"),
+	SealedPartName: "this value",
+	ParseKey:       parseDeployedKey,
+	Decode:         DecodeDeployed,
 	Seal: func(d *Deployed, seal Sealer) (*Deployed, bool) {
 		resealed, changed := seal(d.Key.Secret, d.Value)
 		next := *d

@@ -35,9 +35,10 @@ type StaleWrite struct {
 
 // StaleWritesKind declares the records sw/NODE. A restored cluster has other nodes, so a restore drops them.
 var StaleWritesKind = declare(Kind[api.NodeID, *StaleWrites]{
-	Traits:   Traits{Prefix: StaleWritesPrefix, Transient: true},
-	ParseKey: parseStaleWritesKey,
-	Decode:   decodeStaleWrites,
+	Prefix:    StaleWritesPrefix,
+	Transient: true,
+	ParseKey:  parseStaleWritesKey,
+	Decode:    decodeStaleWrites,
 })
 
 func (s *StaleWrites) stamp() *gossip.Stamp { return &s.Stamp }

@@ -31,7 +31,9 @@ type Token struct {
 // TokenKind declares the records t/NAME. An unreadable record disables the token, because the previous version may allow something that
 // the new one forbids.
 var TokenKind = declare(Kind[string, *Token]{
-	Traits:     Traits{Prefix: TokenPrefix, Subject: subjectWithNoun("API token"), Created: incarnationOf},
+	Prefix:     TokenPrefix,
+	Subject:    subjectWithNoun("API token"),
+	Created:    incarnationOf,
 	ParseKey:   nameIn[string],
 	Decode:     DecodeToken,
 	Unreadable: func(r gossip.Record, _ error) *Token { return blankToken(r) },

@@ -77,7 +77,7 @@ func TestEveryFieldOfAJobIsKnown(t *testing.T) {
 		known[name] = true
 	}
 	for _, names := range harmless {
-		for _, name := range strings.Fields(names) {
+		for name := range strings.FieldsSeq(names) {
 			known[name] = true
 		}
 	}
@@ -92,12 +92,12 @@ func TestEveryFieldOfAJobIsKnown(t *testing.T) {
 		case of.Kind() != reflect.Struct:
 			t.Errorf("the field %s of a job is new: if a task can get something of its node or of others with it, check it in this package; then add it to checked or harmless", path)
 		default:
-			for i := range of.NumField() {
-				name, _, _ := strings.Cut(of.Field(i).Tag.Get("json"), ",")
-				if name == "" && !of.Field(i).Anonymous {
-					name = of.Field(i).Name
+			for field := range of.Fields() {
+				name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+				if name == "" && !field.Anonymous {
+					name = field.Name
 				}
-				walk(of.Field(i).Type, strings.Trim(path+"."+name, "."))
+				walk(field.Type, strings.Trim(path+"."+name, "."))
 			}
 		}
 	}

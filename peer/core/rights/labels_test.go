@@ -54,7 +54,7 @@ func TestEveryLabelIsKnown(t *testing.T) {
 	}))
 
 	for _, names := range freeLabels {
-		for _, name := range strings.Fields(names) {
+		for name := range strings.FieldsSeq(names) {
 			if found["orch."+name] == "" {
 				t.Errorf("the source has no label orch.%s", name)
 			}

@@ -20,7 +20,7 @@ func portClaimsOf(job *api.Job) (claims []portClaim) {
 		claims = append(claims, portClaim{Port: port})
 	}
 	for _, port := range job.DomainPorts() {
-		claims = append(claims, portClaim{Port: api.Port{Published: port, Mode: api.PortIngress}, forDomains: true})
+		claims = append(claims, portClaim{Published: port, Mode: api.PortIngress, forDomains: true})
 	}
 	return claims
 }

@@ -141,7 +141,7 @@ func TestVolumeOfAFailedStartIsDeletedOnlyByTheAgentThatMadeIt(t *testing.T) {
 		c.SetEngine("engineofn1")
 		spec := api.NewJob()
 		spec.Name, spec.Driver, spec.Volumes = "db", "fake", []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}
-		v := &nodetest.VolumeNode{Node: nodetest.Node{Core: c, T: t, Replica: table, Now: started.Add(after)}}
+		v := &nodetest.VolumeNode{Core: c, T: t, Replica: table, Now: started.Add(after)}
 		v.JobRecord = nodetest.Create(t, c, table, spec.Spec(), started)
 		v.Key = v.Table.Job("db").Slot(0)
 		v.Award(1)

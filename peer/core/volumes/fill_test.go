@@ -14,7 +14,7 @@ import (
 
 func TestServiceWaitsForTheJobThatFillsItsVolume(t *testing.T) {
 	c := nodetest.NewWatched(t, 0)
-	c.SetVolume("n1", "engineofn1", record.Volume{Filling: record.Filling{AdoptedEmpty: true, WaitingJobs: []string{"pg"}}})
+	c.SetVolume("n1", "engineofn1", record.Volume{AdoptedEmpty: true, WaitingJobs: []string{"pg"}})
 	pg := c.Table.Job("db").Spec
 	pg.Name = "pg"
 	pg.Volumes = []api.Volume{{Type: "volume", Source: "pgdata", Target: "/data"}}

@@ -11,7 +11,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/volumes/policy"
-	"github.com/exitae337/orchestergo/runtime"
 )
 
 func readerOfData() api.Job {
@@ -28,7 +27,7 @@ func TestReaderKeepsTheRecordOfACopy(t *testing.T) {
 
 	reader := readerOfData()
 	mount := volumes.ToMake{Volume: reader.Volumes[0], Unbound: true, ReadOnlyUse: true, Incarnation: 1}
-	got := c.Volumes.RecordVolumes([]volumes.CreatedVolume{{ToMake: mount, Volume: runtime.Volume{Made: 1}}})
+	got := c.Volumes.RecordVolumes([]volumes.CreatedVolume{{ToMake: mount, Made: 1}})
 	if len(got) != 0 {
 		t.Errorf("got the records %+v, want none", got)
 	}

@@ -14,7 +14,7 @@ import (
 func TestVolumesOfATaskAreFilledOnOneNode(t *testing.T) {
 	for node, refused := range map[string]bool{"n1": false, "n2": true, "removed": false} {
 		c := nodetest.NewWatched(t, 0)
-		c.SetVolume(node, "engineof"+node, record.Volume{Node: nodetest.ID(node), Filling: record.Filling{AdoptedEmpty: true}})
+		c.SetVolume(node, "engineof"+node, record.Volume{Node: nodetest.ID(node), AdoptedEmpty: true})
 		c.AddApp(func(j *api.Job) {
 			j.Volumes = []api.Volume{{Type: "volume", Source: "pgdata", Target: "/data"}, {Type: "volume", Source: "wal", Target: "/wal"}}
 		})

@@ -9,7 +9,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/index"
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/runtime"
 )
 
 // This file lets a deleted primary return under its own name while other nodes have its copies, or the leftovers of its moves.
@@ -37,8 +36,9 @@ func (p *Planner) RecordUndeleted(volume api.Volume, kind string, incarnation in
 	}
 
 	next := p.newVolumeRecord(CreatedVolume{
-		ToMake: ToMake{Volume: volume, Incarnation: p.index.NextVolumeIncarnation(key, now)},
-		Volume: runtime.Volume{Made: incarnation, Options: volume.Options},
+		ToMake:  ToMake{Volume: volume, Incarnation: p.index.NextVolumeIncarnation(key, now)},
+		Made:    incarnation,
+		Options: volume.Options,
 	})
 	next.Outrank(p.index.Volumes[key.Name][0])
 	return record.EncodeVolumes([]*record.Volume{next}, now)

@@ -411,7 +411,7 @@ func newCluster(t *testing.T) cluster {
 	c.addVolume("data", "n2", record.Volume{Copy: true, Priority: record.PriorityGivenUp})
 
 	primary := *c.World(c.Now).PrimaryOf("data")
-	primary.CopyDemand = &record.CopyDemand{Ask: record.Ask{Job: "db", Incarnation: c.Table.Job("db").Incarnation(), Count: 1}}
+	primary.CopyDemand = &record.CopyDemand{Job: "db", Incarnation: c.Table.Job("db").Incarnation(), Count: 1}
 	primary.Stamp.Minor++
 	c.learn(&primary)
 	return c

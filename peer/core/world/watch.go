@@ -50,11 +50,11 @@ func (j *JobWatch) Next(w *World) (names []string, all bool) {
 	}
 
 	for id, node := range w.Nodes {
-		current := watchedNode{nodeState: nodeState{
+		current := watchedNode{
 			name: w.NameOf(id), boot: node.Boot, zone: node.Zone, version: node.Version, format: node.ReadsFormat, fault: node.Fault,
 			state: node.State, engine: node.Engine(), isSynced: !node.Unsynced && !node.GossipOnly,
 			isSound: node.IsSound(), isMember: node.IsMember(), hasLeft: node.Left, hasTaskNetwork: node.WhyNoTaskNetwork() == "",
-		}}
+		}
 		current.traits, _ = node.traits()
 
 		if last := j.nodes[id]; last.nodeState != current.nodeState || !sameTraits(last.traits, current.traits) {

@@ -21,7 +21,7 @@ func hash(letter string) string { return "sha256:" + strings.Repeat(letter, 64) 
 
 // held returns an image on a node, built in that second. Each of words is a tag, "@" and a digest of app, or a job that runs it.
 func held(node, id string, built int64, words string) catalog.Held {
-	h := catalog.Held{Node: node, ListedImage: runtime.ListedImage{ID: hash(id), Created: time.Unix(built, 0)}}
+	h := catalog.Held{Node: node, ID: hash(id), Created: time.Unix(built, 0)}
 	for word := range strings.FieldsSeq(words) {
 		switch {
 		case word[0] == '@':
@@ -44,7 +44,7 @@ func incomplete(node, id, words string) catalog.Held {
 
 // web returns a job on n1 and n2 with the image app, and the digest of that letter unless it is "".
 func web(digest string) catalog.Job {
-	j := catalog.Job{Job: api.Job{Name: "web", Image: "docker.io/library/app"}, Owners: []api.NodeID{"n1", "n2"}}
+	j := catalog.Job{Name: "web", Image: "docker.io/library/app", Owners: []api.NodeID{"n1", "n2"}}
 	if digest != "" {
 		j.Digest = hash(digest)
 	}
@@ -175,7 +175,7 @@ func TestRegistriesThatHang(t *testing.T) {
 		})
 		var jobs []catalog.Job
 		for i := range 20 {
-			jobs = append(jobs, catalog.Job{Job: api.Job{Name: fmt.Sprint("j", i), Image: fmt.Sprint("app:", i), Digest: hash("a")}})
+			jobs = append(jobs, catalog.Job{Name: fmt.Sprint("j", i), Image: fmt.Sprint("app:", i), Digest: hash("a")})
 		}
 		began := time.Now()
 		report, err := checker.Refresh(t.Context(), jobs)

@@ -168,8 +168,7 @@ func (c *Client) Hold() time.Time {
 // renews, or nil: authorities exempt such an order from their limits.
 func (c *Client) Order(ctx context.Context, name string, replaces *Bundle) (*Bundle, error) {
 	b, err := c.order(ctx, name, replaces)
-	var problem acmez.Problem
-	if errors.As(err, &problem) {
+	if problem, ok := errors.AsType[acmez.Problem](err); ok {
 		return nil, problemError(problem)
 	}
 	return b, err

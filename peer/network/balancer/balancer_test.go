@@ -52,7 +52,7 @@ func dial(ctx context.Context, tasks ...*task) (*Link[*task, *task], []error) {
 
 func TestDialThatLosesIsClosed(t *testing.T) {
 	testkit.InVirtualTime(t, func(t *testing.T) {
-		first, second := &task{Backend: Backend{Local: true}, takes: 300 * time.Millisecond}, &task{takes: time.Second}
+		first, second := &task{Local: true, takes: 300 * time.Millisecond}, &task{takes: time.Second}
 		for range 2 { // the second time, the first task is known to take that long
 			ctx, cancel := context.WithCancel(t.Context())
 			dial(ctx, first, second)

@@ -29,7 +29,7 @@ func TestOrderWaitsForACurrentView(t *testing.T) {
 			if at < time.Minute {
 				w.Stale = reason.FromText("it has slept")
 			}
-			name := domains.CertState{Site: domains.Site{Name: "shop.example.org", Runs: true}, World: w}
+			name := domains.CertState{Name: "shop.example.org", Runs: true, World: w}
 			if new(Certifier).next(name, &p) != nil {
 				got = append(got, at)
 				break

@@ -260,7 +260,7 @@ func TestClientsForgeNoHeaders(t *testing.T) {
 func FuzzClient(f *testing.F) {
 	f.Add("198.51.100.7, [::1]:80,10.0.0.2", "http, https", "Shop.test.:443", "/api/x")
 	trusted := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
-	table := routing{sites: index.MapOf(map[string]*site{"*.test": {routes: []*route{{Route: Route{Path: "/api"}}}}})}
+	table := routing{sites: index.MapOf(map[string]*site{"*.test": {routes: []*route{{Path: "/api"}}}})}
 	f.Fuzz(func(t *testing.T, chain, proto, host, path string) {
 		header := http.Header{"X-Forwarded-For": {chain}, "X-Forwarded-Proto": {proto}, "Forwarded": {proto}}
 		r := &http.Request{RemoteAddr: "192.0.2.1:1", Header: header}

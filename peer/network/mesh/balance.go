@@ -25,7 +25,7 @@ type backend struct {
 }
 
 func newBackend(t api.ServiceTask, self api.NodeID) *backend {
-	return &backend{Backend: balancer.Backend{Local: t.Node == self}, task: t}
+	return &backend{Local: t.Node == self, task: t}
 }
 
 type backendKey struct {

@@ -246,7 +246,7 @@ func TestServersThatFail(t *testing.T) {
 				if s.code < 0 {
 					return nil
 				}
-				return &dns.Msg{MsgHdr: dns.MsgHdr{Rcode: s.code}}
+				return &dns.Msg{Rcode: s.code}
 			})
 			code := -1
 			if got != nil {

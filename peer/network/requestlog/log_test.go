@@ -21,7 +21,7 @@ import (
 
 var (
 	client     = netip.MustParseAddr("198.51.100.7")
-	everything = Query{LogOptions: api.LogOptions{Tail: -1}, Node: "n1"}
+	everything = Query{Tail: -1, Node: "n1"}
 )
 
 func open(t *testing.T, dir string) *Log {
@@ -177,7 +177,7 @@ func TestFollowTwoAgents(t *testing.T) {
 		var got []api.LogLine
 		done := make(chan error)
 		go func() {
-			done <- l.Read(ctx, Query{LogOptions: api.LogOptions{Follow: true, Tail: 1}}, func(line api.LogLine) error {
+			done <- l.Read(ctx, Query{Follow: true, Tail: 1}, func(line api.LogLine) error {
 				got = append(got, line)
 				return nil
 			})

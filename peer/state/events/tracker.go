@@ -156,10 +156,8 @@ func (t *Tracker) assumedBefore(n Node) *Node {
 // snapshotOf returns the state of a node at the time of w.
 func (t *Tracker) snapshotOf(w *world.World, n *world.Node) nodeState {
 	s := nodeState{
-		Node: Node{ID: n.ID, Name: n.Name, Boot: n.Boot, Status: status.OfNode(w, n), Why: n.DownReason, Since: n.AliveChangedAt, Silent: n.IsSilent()},
-		figures: figures{
-			tasks: n.Tasks, free: n.Free, capacity: n.Capacity, drivers: strings.Join(n.Drivers, ","), name: n.Name, why: n.DownReason,
-		},
+		ID: n.ID, Name: n.Name, Boot: n.Boot, Status: status.OfNode(w, n), Why: n.DownReason, Since: n.AliveChangedAt, Silent: n.IsSilent(),
+		tasks: n.Tasks, free: n.Free, capacity: n.Capacity, drivers: strings.Join(n.Drivers, ","), name: n.Name, why: n.DownReason,
 	}
 	if n.Alive {
 		s.Since, s.Why = time.Time{}, "" // its events have the time of this tick

@@ -115,9 +115,9 @@ func (g *volumeGroup) isActive() bool { return g.ctx.Err() == nil }
 // groupOf returns the replication state for exactly this set of volumes. It starts afresh if there is none, or if the
 // volumes have moved or failed over since the state was created.
 func (rep *Replicator) groupOf(names []string) (*volumeGroup, error) {
-	var tenures string // changes with each move or failover
+	var tenures strings.Builder // changes with each move or failover
 	for _, name := range names {
-		tenures += rep.volumeInfo(name).Tenure + " "
+		tenures.WriteString(rep.volumeInfo(name).Tenure + " ")
 	}
 
 	rep.mu.Lock()
@@ -128,7 +128,7 @@ func (rep *Replicator) groupOf(names []string) (*volumeGroup, error) {
 
 	key := strings.Join(names, " ")
 	existing := rep.groups[key]
-	if existing != nil && existing.isActive() && existing.tenures == tenures {
+	if existing != nil && existing.isActive() && existing.tenures == tenures.String() {
 		return existing, nil
 	}
 
@@ -139,7 +139,7 @@ func (rep *Replicator) groupOf(names []string) (*volumeGroup, error) {
 			other.cancel()
 		}
 	}
-	return rep.addGroup(key, names, tenures), nil
+	return rep.addGroup(key, names, tenures.String()), nil
 }
 
 func (g *volumeGroup) hasAnyVolume(names []string) bool {

@@ -15,7 +15,6 @@ import (
 
 	"github.com/exitae337/orchestergo/peer/volumes/erase"
 	"github.com/exitae337/orchestergo/peer/volumes/internal/dirsync"
-	"github.com/exitae337/orchestergo/peer/volumes/snapshot/retain"
 	"github.com/exitae337/orchestergo/peer/volumes/snapshot/sstable"
 )
 
@@ -374,7 +373,7 @@ func (s *Store) writeConverted(record *undoRecord, newName string) error {
 		return err
 	}
 
-	meta := recordMeta{Transition: retain.Transition{At: record.at}, Next: record.next, Undated: true}
+	meta := recordMeta{At: record.at, Next: record.next, Undated: true}
 	writeKeys := func(w *sstable.Writer) error { return parsed.write(w, f) }
 	return s.runSteps(
 		func() error { return createTable(s.root, mergedFile, meta, writeKeys) },

@@ -61,7 +61,7 @@ func releasedRig(t testing.TB, dir string) (r *rig, listed []time.Time) {
 	r.files = maps.Clone(r.contents[r.at])
 	b, err := os.ReadFile(dir + ".past")
 	testkit.Must(t, err)
-	for _, s := range strings.Fields(string(b)) {
+	for s := range strings.FieldsSeq(string(b)) {
 		listed = append(listed, parseTime(t, s))
 	}
 	return r, listed

@@ -68,7 +68,7 @@ func (s *Store) rollback(current *index, records []undoRecord, stack sstable.Sta
 
 	// The records on top of the current index describe the earlier snapshot. Flatten them into one table.
 	earlier := current.withChanges(stack)
-	restored := &index{indexMeta: indexMeta{At: to.UnixNano()}}
+	restored := &index{At: to.UnixNano()}
 	damaged := damage{}
 	table, err := s.writeTempTable(func(w *sstable.Writer) error {
 		return undoer.verifyAndWriteIndex(w, earlier, restored, damaged)

@@ -95,10 +95,10 @@ type stateBuilder struct {
 }
 
 func newStateBuilder() *stateBuilder {
-	return &stateBuilder{State: dirsync.State{
+	return &stateBuilder{
 		Entries: map[string]dirsync.Entry{".": {Mode: fs.ModeDir}},
 		Sums:    map[uint64][]uint64{},
-	}}
+	}
 }
 
 // addPendingFiles adds the files that a pending delta has written.

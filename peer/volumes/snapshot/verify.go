@@ -71,7 +71,7 @@ type verifier struct {
 
 // newVerifier returns a verifier that stops when ctx ends or progress fails. progress may be nil.
 func newVerifier(ctx context.Context, root *os.Root, progress func(read, size int64) error) *verifier {
-	v := &verifier{observer: observer{root: root}, buf: make([]byte, chunkSize), found: damage{}}
+	v := &verifier{root: root, buf: make([]byte, chunkSize), found: damage{}}
 	v.progress = func(read int64) error {
 		v.stopErr = ctx.Err()
 		if v.stopErr != nil {

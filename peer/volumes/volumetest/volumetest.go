@@ -70,7 +70,7 @@ func (e *Engine) VolumeFiles(_ context.Context, name string) (runtime.VolumeFile
 	case !ok:
 		return runtime.VolumeFiles{}, runtime.ErrNoVolume
 	}
-	files := runtime.VolumeFiles{Volume: runtime.Volume{Made: made}, Dir: e.At(name), Writers: e.writers}
+	files := runtime.VolumeFiles{Made: made, Dir: e.At(name), Writers: e.writers}
 	if e.Flat {
 		files.Options = api.NamedVolume(name, files.Dir).Options
 	}

@@ -174,7 +174,7 @@ func TestUnplugFallsBack(t *testing.T) {
 `)
 	testkit.Must(t, err)
 
-	r := results.Result{About: results.About{Runs: []results.Run{{Events: events}}}}
+	r := results.Result{Runs: []results.Run{{Events: events}}}
 	if got, want := r.Conditions(), "freeze instead of unplug"; !strings.Contains(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -62,7 +62,7 @@ func readRecord(t *testing.T, name string, began time.Time) (r record) {
 // readTestimony reads the records in dir. Of the nodes' reports, only the names of the nodes enter the history.
 func readTestimony(t *testing.T, dir string, events []results.Event) *testimony {
 	t.Helper()
-	w := &testimony{History: witnesstest.History{Events: events}}
+	w := &testimony{Events: events}
 	ready := slices.IndexFunc(events, func(e results.Event) bool { return e.What == results.LabReady })
 	names, err := filepath.Glob(filepath.Join(dir, "*.log"))
 	testkit.Must(t, err)

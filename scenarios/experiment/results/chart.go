@@ -113,7 +113,7 @@ func (t timeline) drawCounts(d *drawing, x scale) {
 	d.title(countsTop, "Tasks running (blue) and wanted (dashed)")
 	d.grid(y, "")
 	steps := func(value func(count) int) string {
-		path := ""
+		var path strings.Builder
 		for i, c := range t.counts {
 			if i+1 < len(t.counts) && t.counts[i+1].at < t.from {
 				continue
@@ -123,11 +123,11 @@ func (t timeline) drawCounts(d *drawing, x scale) {
 				end = t.counts[i+1].at
 			}
 			if c.at <= t.to {
-				path += fmt.Sprintf("L%s %sL%s %s", num(x.at(c.at)),
+				fmt.Fprintf(&path, "L%s %sL%s %s", num(x.at(c.at)),
 					num(y.at(float64(value(c)))), num(x.at(end)), num(y.at(float64(value(c)))))
 			}
 		}
-		return "M" + strings.TrimPrefix(path, "L")
+		return "M" + strings.TrimPrefix(path.String(), "L")
 	}
 	fmt.Fprintf(&d.b, "<path d=\"%s\" fill=\"none\" stroke=\"%s\" stroke-dasharray=\"5 3\"/>\n",
 		steps(func(c count) int { return c.wanted }), ink)

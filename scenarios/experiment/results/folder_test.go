@@ -19,7 +19,7 @@ func sample(t *testing.T, text string, repairs ...float64) (*results.Result, str
 	t.Helper()
 	f, err := experiment.Parse("test", text)
 	testkit.Must(t, err)
-	r := &results.Result{File: f, About: results.About{Name: "a_b", Nodes: f.Nodes, Planned: len(repairs)}}
+	r := &results.Result{File: f, Name: "a_b", Nodes: f.Nodes, Planned: len(repairs)}
 	dir := filepath.Join(t.TempDir(), "result")
 	testkit.Must(t, r.Create(dir))
 	for i, took := range repairs {

@@ -88,7 +88,7 @@ func (m *meter) take(e Event) {
 }
 
 func (m *meter) begin(measure, subject string, cause Event) *span {
-	s := &span{Sample: Sample{Measure: measure, Subject: subject, At: cause.At, Value: Never}, cause: cause}
+	s := &span{Measure: measure, Subject: subject, At: cause.At, Value: Never, cause: cause}
 	m.spans = append(m.spans, s)
 	m.open = append(m.open, s)
 	return s

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // A fault that hits no task has the value 0 in the measure "repaired". This file keeps such values from passing for fast repairs.
@@ -102,9 +103,10 @@ func (r *Result) repairSummary() string {
 		return fmt.Sprintf("No repair was measured: %s.", faults)
 	}
 
-	text := fmt.Sprintf("The median time of the real repairs %s; %s.", filtered.medians("repaired"), faults)
+	var text strings.Builder
+	fmt.Fprintf(&text, "The median time of the real repairs %s; %s.", filtered.medians("repaired"), faults)
 	for _, name := range without {
-		text += fmt.Sprintf(" No repair was measured with %s.", name)
+		fmt.Fprintf(&text, " No repair was measured with %s.", name)
 	}
-	return text
+	return text.String()
 }

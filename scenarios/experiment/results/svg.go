@@ -80,7 +80,7 @@ func (r *Result) Figure() string {
 	below, caseWidth := 20.0, 72.0 // for the names of the cases
 	for _, name := range cases {
 		below = math.Max(below, 12*float64(len(strings.Fields(name)))+8)
-		for _, setting := range strings.Fields(name) {
+		for setting := range strings.FieldsSeq(name) {
 			caseWidth = math.Max(caseWidth, 5.5*float64(len(setting)))
 		}
 	}

@@ -119,7 +119,7 @@ func (l *ledger) enter(job string, now float64) {
 		runsAgain := t != nil && t.Ended != Never && !l.cluster.isComplete(s) // after an update of a batch job
 		if t == nil || runsAgain {
 			kind := cmp.Or(l.cluster.jobs[job].kind, api.ServiceJob)
-			t = &entry{slot: s, Task: Task{Job: job, Name: s.String(), Type: kind, Submitted: now, Started: Never, Ended: Never}}
+			t = &entry{slot: s, Job: job, Name: s.String(), Type: kind, Submitted: now, Started: Never, Ended: Never}
 			l.all = append(l.all, t)
 			l.latest[s] = t
 		}

@@ -28,7 +28,7 @@ func BenchmarkServices(b *testing.B) {
 		b.Helper()
 		s := here.Types(ctx, line)
 		var out []float64
-		for _, word := range strings.Fields(s.Stdout) {
+		for word := range strings.FieldsSeq(s.Stdout) {
 			n, err := strconv.ParseFloat(word, 64)
 			must(b, err)
 			out = append(out, n)

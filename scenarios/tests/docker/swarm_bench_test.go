@@ -191,7 +191,7 @@ func startSwarm(ctx context.Context, b *testing.B, machines []*rig.Machine) (ove
 
 func (s swarmService) create(ctx context.Context, name, image string, replicas int) error {
 	spec := swarm.ServiceSpec{
-		Annotations:  swarm.Annotations{Name: name},
+		Name:         name,
 		Mode:         swarm.ServiceMode{Replicated: &swarm.ReplicatedService{Replicas: new(uint64(replicas))}},
 		TaskTemplate: swarm.TaskSpec{ContainerSpec: &swarm.ContainerSpec{Image: image, Args: s.command}},
 	}

@@ -195,7 +195,7 @@ func (w *worker) run(e *effect.Run, done func(error)) {
 				finish(context.Canceled)
 			}
 		case fails, len(engine.lostVolumes(volumesOf(e.Spec))) > 0:
-			w.sim.failed(action.Container{Container: runtime.Container{Labels: e.Spec.Labels}}.Key())
+			w.sim.failed(action.Container{Labels: e.Spec.Labels}.Key())
 			finish(errors.New("the engine cannot start it"))
 		case !w.running() && w.sim.chance(0.5):
 		default:

@@ -174,9 +174,9 @@ func (s *Sim) checkFrozen(h *host, r gossip.Record) {
 }
 
 func places(instances []*runtime.Container) string {
-	out := ""
+	var out strings.Builder
 	for _, c := range instances {
-		out += fmt.Sprintf(" %s as %s", c.ID, c.Labels.Task())
+		fmt.Fprintf(&out, " %s as %s", c.ID, c.Labels.Task())
 	}
-	return out
+	return out.String()
 }

@@ -28,8 +28,8 @@ func TestRepairStartsOnce(t *testing.T) {
 	nodes := *repairNodes
 
 	// Odd seeds would have a detector of silence that lies, and starts spares.
-	plan := Plan{Seed: *repairSeed * 2, Nodes: nodes, retention: gossip.DefaultRetention}
-	plan.noCrashes = true
+	plan := Plan{Seed: *repairSeed * 2, Nodes: nodes, retention: gossip.DefaultRetention,
+		noCrashes: true}
 	s := newSim(plan)
 	t.Cleanup(func() {
 		for _, h := range s.hosts {

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
@@ -48,7 +47,7 @@ func (a *agent) findVolumes(names []string) (finds []policy.Find) {
 		}
 
 		local := volumes.LocalVolume{Name: name, Record: a.core.Volumes.OwnRecord(name)}
-		find := policy.Find{FoundVolume: bidding.FoundVolume{Volume: name, Copy: v.isCopy}, Incarnation: v.incarnation}
+		find := policy.Find{Volume: name, Copy: v.isCopy, Incarnation: v.incarnation}
 		if candidate, ok := local.Candidate(find); ok {
 			finds = append(finds, candidate)
 		}

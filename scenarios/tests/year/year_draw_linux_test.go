@@ -503,8 +503,8 @@ func leftOut(lists map[string]string, name string) bool {
 }
 
 func TestEachFeatureIsDrawn(t *testing.T) {
-	d := dice{Rand: rand.New(rand.NewPCG(1, 1)), up: []string{"m1", "m2", "m3"}, down: []string{"m4"}, services: []string{"app", "db"}}
-	d.jobs = []api.Job{{Name: "a", Generation: 2, Volumes: []api.Volume{api.NamedVolume("va", "")}}}
+	d := dice{Rand: rand.New(rand.NewPCG(1, 1)), up: []string{"m1", "m2", "m3"}, down: []string{"m4"}, services: []string{"app", "db"},
+		jobs: []api.Job{{Name: "a", Generation: 2, Volumes: []api.Volume{api.NamedVolume("va", "")}}}}
 	d.jobs[0].Update.Canary = 1
 	d.volumes = []api.VolumeCopy{{Name: "va", Copy: true, Shows: &never}}
 	verbs, words := map[string]bool{}, map[string]bool{}

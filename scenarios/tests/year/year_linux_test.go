@@ -142,7 +142,7 @@ func (y *year) equip(m *machine) {
 
 	m.Engine.Script = behaviour
 	m.Volumes.Started = func(id string, spec runtime.Spec, mounts []peertest.Mount) {
-		own := peertest.Mount{Volume: api.Volume{Type: "container", Source: id, Target: "/"}, Dir: m.Volumes.FilesOf(id)}
+		own := peertest.Mount{Type: "container", Source: id, Target: "/", Dir: m.Volumes.FilesOf(id)}
 		y.noteStart(&container{m, id, spec, append(slices.Clip(mounts), own), time.Now()})
 	}
 

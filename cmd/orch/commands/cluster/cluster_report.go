@@ -70,17 +70,18 @@ func printRestore(w io.Writer, cluster string, b *backup.Backup, r *backup.Repor
 
 // tokenCommand returns the command that makes an API token with the rights of t.
 func tokenCommand(t api.Token) string {
-	line := fmt.Sprintf("orch api-token create %s --role %s", t.Name, t.Role)
+	var line strings.Builder
+	fmt.Fprintf(&line, "orch api-token create %s --role %s", t.Name, t.Role)
 	for _, project := range t.Projects {
-		line += " --project " + project
+		line.WriteString(" --project " + project)
 	}
 	for _, allow := range t.Allow {
-		line += " --allow " + allow
+		line.WriteString(" --allow " + allow)
 	}
 	for _, name := range t.Domains {
-		line += " --domain '" + name + "'"
+		line.WriteString(" --domain '" + name + "'")
 	}
-	return line
+	return line.String()
 }
 
 // printLeftOut warns of each record that a restore leaves out. Fate says what that means here.

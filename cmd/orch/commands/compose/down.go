@@ -197,14 +197,15 @@ func (p *project) otherOrigins(volumes []string) string {
 
 // describeRemoval says that the named volume is removed, and which nodes still have its data since they are away.
 func (p *project) describeRemoval(name string) string {
-	text := "Removed volume " + name
+	var text strings.Builder
+	text.WriteString("Removed volume " + name)
 	for _, v := range p.volumes {
 		isAway := func(n api.Node) bool { return n.ID == v.Node && n.Status == api.NodeFailed }
 		if v.Name == name && !v.Adopted && slices.ContainsFunc(p.nodes, isAway) {
-			text += "; " + v.NodeName + " is unreachable and will delete its data when it is back"
+			text.WriteString("; " + v.NodeName + " is unreachable and will delete its data when it is back")
 		}
 	}
-	return text
+	return text.String()
 }
 
 // removal describes the removal of jobs with the volumes of these services, or of all enabled ones if there are none.

@@ -35,8 +35,7 @@ func (l *listFlags) register(f *pflag.FlagSet, quiet string) {
 
 // optionsFor returns how a list of T is printed. JSON is the format of package output that --format json means for this list.
 func optionsFor[T any](s *session, cmd *cobra.Command, l listFlags, json string) (output.Options, error) {
-	f := cli.FormatFlags{Allowed: output.Formats}
-	f.Format = "table"
+	f := cli.FormatFlags{Allowed: output.Formats, Format: "table"}
 	switch {
 	case l.quiet:
 		return output.Options{Format: "name"}, nil

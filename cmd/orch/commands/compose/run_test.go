@@ -18,9 +18,9 @@ func TestTranslationOfRun(t *testing.T) {
 		line  line
 		notes int
 	}{
-		{run{program: program{stdin: true}}, line{"--interactive", "--tty=true", "--", "ls"}, 0},
-		{run{program: program{detach: true}}, line{"--detach", "--", "ls"}, 0},
-		{run{program: program{noTTY: true}, name: "x"}, line{"--tty=false", "--name=x", "--", "ls"}, 1},
+		{run{stdin: true}, line{"--interactive", "--tty=true", "--", "ls"}, 0},
+		{run{detach: true}, line{"--detach", "--", "ls"}, 0},
+		{run{noTTY: true, name: "x"}, line{"--tty=false", "--name=x", "--", "ls"}, 1},
 		{run{entrypoint: new(`sh -c 'cd /; "$0"'`)}, line{"--tty=true", "--entrypoint=sh", "--", "-c", `cd /; "$0"`, "ls"}, 0},
 		{run{entrypoint: new("")}, line{"--tty=true", "--entrypoint=", "--", "ls"}, 0},
 		{run{servicePorts: true, useAliases: true},

@@ -126,14 +126,15 @@ func (c *installCommand) probe(ctx context.Context, from, to *machine.Machine) e
 	settings := effective(to.Facts, c.settings)
 	addresses := addressesOf(to.Facts, from.Facts, c.settings)
 	ports := []int{settings.GossipPort(), settings.PeerPort()}
-	script := probeScript
+	var script strings.Builder
+	script.WriteString(probeScript)
 	for _, a := range addresses {
 		for _, port := range ports {
 			at := netip.AddrPortFrom(a, uint16(port))
-			script += fmt.Sprintf("probe %s %d %s &\n", ssh.Quote(a.String()), port, ssh.Quote(at.String()))
+			fmt.Fprintf(&script, "probe %s %d %s &\n", ssh.Quote(a.String()), port, ssh.Quote(at.String()))
 		}
 	}
-	out, err := from.Run(ctx, script+"wait", nil)
+	out, err := from.Run(ctx, script.String()+"wait", nil)
 	if err != nil {
 		return from.Fail(err, "")
 	}

@@ -17,7 +17,7 @@ type promoteCommand struct {
 
 // NewPromoteCommand returns the command orch promote.
 func NewPromoteCommand(env *console.Env) *cobra.Command {
-	p := &promoteCommand{changeFlags: changeFlags{env: env, timeout: jobspec.Seconds(10 * time.Minute)}}
+	p := &promoteCommand{env: env, timeout: jobspec.Seconds(10 * time.Minute)}
 	cmd := &cobra.Command{
 		Use:   "promote JOB...",
 		Short: "Roll out the canary version to all tasks",

@@ -20,7 +20,7 @@ type rollbackCommand struct {
 
 // NewRollbackCommand returns the command orch rollback.
 func NewRollbackCommand(env *console.Env) *cobra.Command {
-	r := &rollbackCommand{changeFlags: changeFlags{env: env}}
+	r := &rollbackCommand{env: env}
 	cmd := r.register(&cobra.Command{
 		Use:   "rollback JOB [VERSION]",
 		Short: "Roll back a job to an earlier version, or a project to an earlier release",

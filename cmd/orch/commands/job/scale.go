@@ -39,8 +39,7 @@ Use +N or -N to add or remove replicas.`,
 		},
 	})
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		var unknown *pflag.NotExistError
-		if errors.As(err, &unknown) {
+		if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 			if n, notNumber := strconv.Atoi(unknown.GetSpecifiedShortnames()); notNumber == nil {
 				return &exit.UsageError{Text: fmt.Sprintf("-%d looks like a flag", n),
 					Hint: fmt.Sprintf("to scale down, run: orch scale JOB=-%d", n)}

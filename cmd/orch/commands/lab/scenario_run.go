@@ -146,8 +146,7 @@ func (s *scenarioRun) run(cmd *cobra.Command, args []string) error {
 		s.env.Report().Warnf("%s", lab.FreezeWarning(live.WhyNoNetwork(cmd.Context(), r.File)))
 	}
 	err = live.Experiment(cmd.Context(), cfg, r, s.dir, func(run results.Run) { s.tell(r, run) })
-	var step *live.StepError
-	if errors.As(err, &step) {
+	if step, ok := errors.AsType[*live.StepError](err); ok {
 		err = exit.Usagef("%s:%d: %s: %v", args[0], step.Step.Line, step.Step, err)
 	}
 	if len(r.Runs) == 0 { // the folder has nothing to keep
@@ -187,10 +186,11 @@ func (s *scenarioRun) prepare(cmd *cobra.Command, arg string) (*results.Result, 
 	if exists(s.dir) {
 		return nil, exit.Usagef("--dir: %s already exists; specify a new directory", s.dir)
 	}
-	r := &results.Result{File: f, Owner: sudoUser(s.env), About: results.About{
+	r := &results.Result{
+		File: f, Owner: sudoUser(s.env),
 		Name: name, Version: s.version.Version, Commit: s.version.Commit, Machine: live.Machine(), Began: now.Round(0), Seed: s.seed,
 		Nodes: f.Nodes, Planned: f.Repeat * len(f.Cases()), Runs: []results.Run{},
-	}}
+	}
 	nodes := ""
 	if len(f.Nodes) > 0 {
 		nodes = " --nodes " + strings.Trim(strings.ReplaceAll(fmt.Sprint(f.Nodes), " ", ","), "[]")
@@ -204,24 +204,25 @@ func (s *scenarioRun) prepare(cmd *cobra.Command, arg string) (*results.Result, 
 
 // tell prints one line to stderr with the number and the measured values of a run that has ended.
 func (s *scenarioRun) tell(r *results.Result, run results.Run) {
-	line := fmt.Sprintf("run %d of %d", run.Number, r.Planned)
+	var line strings.Builder
+	fmt.Fprintf(&line, "run %d of %d", run.Number, r.Planned)
 	if run.Case != "" {
-		line += ", " + run.Case
+		line.WriteString(", " + run.Case)
 	}
 	separator := ": "
 	for _, m := range r.File.Measure {
 		if v, ok := run.Values[m]; ok {
-			line += fmt.Sprintf("%s%s %s", separator, m, results.ShowMeasure(v, m))
+			fmt.Fprintf(&line, "%s%s %s", separator, m, results.ShowMeasure(v, m))
 			separator = ", "
 		}
 	}
 	if run.HitNothing() && slices.Contains(r.File.Measure, "repaired") {
-		line += " (nothing to repair)"
+		line.WriteString(" (nothing to repair)")
 	}
 	if run.Failed != "" {
-		line += " (" + run.Failed + ")"
+		line.WriteString(" (" + run.Failed + ")")
 	}
-	s.env.Report().Notef("%s", line)
+	s.env.Report().Notef("%s", line.String())
 }
 
 // conclude prints the summary statistics of all runs and the verdict on each expectation. It returns exit code 6 if an expectation

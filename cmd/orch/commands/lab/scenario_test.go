@@ -48,7 +48,7 @@ func TestDiffOfSingleUnlikeRuns(t *testing.T) {
 	for fault, profile := range map[string]string{"kill": "fast", "unplug": "lan"} {
 		f, err := experiment.Parse("f", "question: x\nsteps: ["+fault+": n1]\n")
 		testkit.Must(t, err)
-		r := &results.Result{File: f, About: results.About{Nodes: f.Nodes}}
+		r := &results.Result{File: f, Nodes: f.Nodes}
 		testkit.Must(t, r.Create(fault))
 
 		events := []results.Event{{What: "lab." + fault}, {What: results.LabEnd}}

@@ -54,7 +54,7 @@ func (d Deployer) newOperation(goal purpose, source compose.Source, options Opti
 	report := withoutRepeatedWarnings(notices(d.Observer.Observe))
 
 	p := &plan{
-		Plan:              compose.Plan{Project: source.Project},
+		Project:           source.Project,
 		purpose:           goal,
 		opts:              opts,
 		site:              &site{},

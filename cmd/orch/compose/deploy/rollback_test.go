@@ -29,7 +29,7 @@ func TestOrderOfARollback(t *testing.T) {
 func TestRollbackNeedsTheImagesThatItRuns(t *testing.T) {
 	web := api.Job{Image: "app:1", Volumes: []api.Volume{{Type: "image", Source: "orch-files:1"}}}
 	for missing, want := range map[string]api.Code{"app:1": api.ImageNotFound, "orch-files:1": api.ImageNotFound, "migrate:1": ""} {
-		p := &plan{target: &api.ProjectRelease{Missing: []string{missing}}, Plan: compose.Plan{Services: []compose.Service{{Job: web}}}}
+		p := &plan{target: &api.ProjectRelease{Missing: []string{missing}}, Services: []compose.Service{{Job: web}}}
 		planner := &rollbackPlanner{plan: p}
 		if got := api.CodeOf(planner.checkAvailable(t.Context(), nil)); got != want {
 			t.Errorf("without %s: got %q, want %q", missing, got, want)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -65,10 +66,8 @@ func TaskOrJob(env *console.Env, cmd *cobra.Command, name string) (string, error
 
 // NodeNames is a [cobra.PositionalArgs] that requires at least one argument, and that none is empty.
 func NodeNames(cmd *cobra.Command, names []string) error {
-	for _, name := range names {
-		if name == "" {
-			return exit.Usagef("node name must not be empty")
-		}
+	if slices.Contains(names, "") {
+		return exit.Usagef("node name must not be empty")
 	}
 	if len(names) == 0 {
 		return exit.Usagef("missing node name; usage: %s NODE...", cmd.CommandPath())

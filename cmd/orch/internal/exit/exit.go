@@ -87,8 +87,7 @@ func Code(err error) int {
 
 // Problem converts err to an error of the API, for commands that print errors as JSON.
 func Problem(err error) *api.Error {
-	var refusal *api.Error
-	if errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[*api.Error](err); ok {
 		return refusal
 	}
 	e := &api.Error{Code: api.Internal, Detail: err.Error(), Hint: Hint(err)}

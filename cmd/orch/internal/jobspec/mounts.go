@@ -136,7 +136,7 @@ var mountKeys = map[string]string{
 
 // parseMount reads KEY=VALUE,... as docker run does: a field with a comma stands in double quotes.
 func (f *Flags) parseMount(s string) (mount, error) {
-	m := mount{Volume: api.Volume{Type: "volume"}}
+	m := mount{Type: "volume"}
 	fields, err := csv.NewReader(strings.NewReader(s)).Read()
 	if err != nil {
 		return m, errors.New("expected type=volume,source=NAME,target=PATH; put fields that contain a comma in double quotes")

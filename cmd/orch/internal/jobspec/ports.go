@@ -51,7 +51,7 @@ func (f *Flags) setPorts(job *api.Job) error {
 // docker, a port without a mode belongs to the node of the task.
 func parseLongPort(s string, process bool) (api.Port, error) {
 	given := map[string]string{"protocol": "tcp", "mode": "host"}
-	for _, word := range strings.Split(s, ",") {
+	for word := range strings.SplitSeq(s, ",") {
 		key, value, _ := strings.Cut(word, "=")
 		if !slices.Contains([]string{"mode", "published", "target", "protocol", "host_ip"}, key) {
 			return api.Port{}, fmt.Errorf("unknown key %q: must be one of mode, published, target, protocol, host_ip", key)

@@ -29,7 +29,7 @@ func parseSecret(word string) (file api.SecretFile, err error) {
 		file.Path = inSecrets(file.Path)
 		return file, nil
 	}
-	for _, part := range strings.Split(word, ",") {
+	for part := range strings.SplitSeq(word, ",") {
 		key, value, _ := strings.Cut(part, "=")
 		var fault error
 		switch key {

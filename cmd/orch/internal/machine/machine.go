@@ -57,7 +57,7 @@ func (l *Log) Unchanged(err error) error {
 const Here = "this host"
 
 // Local returns the machine on which this program runs.
-func Local(log *Log) *Machine { return &Machine{Facts: Facts{Name: Here}, log: log} }
+func Local(log *Log) *Machine { return &Machine{Name: Here, log: log} }
 
 // SomeMachines is a [cobra.PositionalArgs] that requires at least one argument.
 func SomeMachines(cmd *cobra.Command, args []string) error {
@@ -81,7 +81,7 @@ func Parse(args []string, log *Log) ([]*Machine, error) {
 			return nil, exit.Usagef("%s is given twice", t)
 		}
 		seen[t] = true
-		all = append(all, &Machine{Facts: Facts{Name: t.String()}, target: t, shell: ssh.NewShell(t), log: log})
+		all = append(all, &Machine{Name: t.String(), target: t, shell: ssh.NewShell(t), log: log})
 	}
 	return all, nil
 }

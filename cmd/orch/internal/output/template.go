@@ -133,8 +133,8 @@ func fillPointers(v reflect.Value) {
 			fillPointers(v.Elem())
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			fillPointers(v.Field(i))
+		for _, field := range v.Fields() {
+			fillPointers(field)
 		}
 	}
 }

@@ -27,7 +27,7 @@ type Fleet struct {
 // more memory than any node has free.
 func NewFleet(t testing.TB, nodes, jobs, waiting int) *Fleet {
 	t.Helper()
-	f := &Fleet{Node: Node{T: t, Now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}, Rand: rand.New(rand.NewPCG(1, 1))}
+	f := &Fleet{T: t, Now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Rand: rand.New(rand.NewPCG(1, 1))}
 	ids := make([]api.NodeID, nodes)
 	for i := range ids {
 		ids[i] = NumberedID(t, i)
@@ -61,11 +61,11 @@ func NewFleet(t testing.TB, nodes, jobs, waiting int) *Fleet {
 		}
 		Learn(t, f.Core, f.Replica, &a, f.Now)
 		if owner == ids[0] {
-			held = append(held, action.Container{Driver: "fake", Container: runtime.Container{
-				ID: spec.Name, State: runtime.Running, StartedAt: f.Now,
+			held = append(held, action.Container{
+				Driver: "fake", ID: spec.Name, State: runtime.Running, StartedAt: f.Now,
 				Labels: runtime.Labels{Job: spec.Name, Incarnation: j.Incarnation(), Epoch: 1,
 					Node: owner, Boot: "b1", TemplateHash: j.Hash, Resources: spec.Resources},
-			}})
+			})
 		}
 	}
 	f.Machine.SetContainers(held, nil, f.Now)

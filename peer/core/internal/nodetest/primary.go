@@ -32,7 +32,7 @@ type Primary struct {
 // NewPrimary returns a node whose task runs, and wants so many copies. Change is applied to the job.
 func NewPrimary(t *testing.T, copies int, change func(*api.Job)) *Primary {
 	t.Helper()
-	c := &Primary{Node: Node{T: t, Now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}, Failed: map[string]string{}}
+	c := &Primary{T: t, Now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Failed: map[string]string{}}
 	for _, name := range []string{"n1", "n2", "n3", "n4"} {
 		tags := map[string]string{"n": name, "s": world.StateReady, "d": "fake",
 			"v": "0.1.0", "c": "8000/8192", "f": "8000/8192", "synced": "yes", "r": "6"}

@@ -13,7 +13,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/volumes"
 	"github.com/exitae337/orchestergo/peer/core/world"
-	"github.com/exitae337/orchestergo/runtime"
 )
 
 // VolumeNode is a node with a job whose task mounts the volume "data", which nobody has made yet.
@@ -29,7 +28,7 @@ const OwnEngine = "engineOfA"
 // NewVolumeNode returns node a with the job db. Node b, the other member, is of the second release.
 func NewVolumeNode(t *testing.T) *VolumeNode {
 	t.Helper()
-	v := &VolumeNode{Node: Node{T: t, Now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}}
+	v := &VolumeNode{T: t, Now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
 	others := []members.Member{{ID: "a", Boot: "b1", Status: members.Alive},
 		{ID: "b", Boot: "b2", Status: members.Alive, Tags: map[string]string{"n": "b", "s": world.StateReady, "synced": "yes", "r": "2"}}}
 	v.Core, v.Replica, _ = NewCore(t, v.Now, &others)
@@ -58,7 +57,7 @@ func (v *VolumeNode) MakeVolumes(epoch uint64) []volumes.CreatedVolume {
 	testkit.Must(v.T, err)
 	var made []volumes.CreatedVolume
 	for _, m := range todo {
-		made = append(made, volumes.CreatedVolume{ToMake: m, Volume: runtime.Volume{Made: m.Incarnation}})
+		made = append(made, volumes.CreatedVolume{ToMake: m, Made: m.Incarnation})
 	}
 	recs, err := record.EncodeVolumes(v.Volumes.RecordVolumes(made), v.Now)
 	testkit.Must(v.T, err)

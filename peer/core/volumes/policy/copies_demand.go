@@ -159,7 +159,7 @@ func (r CopyRules) recordedDemand(name string) record.CopyDemand {
 	if primary := r.facts.PrimaryOf(name); primary != nil && primary.CopyDemand != nil {
 		return *primary.CopyDemand
 	}
-	return record.CopyDemand{Ask: record.Ask{Count: len(r.facts.CopyEngines(name))}}
+	return record.CopyDemand{Count: len(r.facts.CopyEngines(name))}
 }
 
 // hasLoweredRequest reports whether a user has edited the job to request fewer copies of the volume than in its earlier

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/bidding"
 	"github.com/exitae337/orchestergo/peer/core/internal/nodetest"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
@@ -17,7 +16,7 @@ import (
 func TestChooseData(t *testing.T) {
 	type on = map[string]policy.Find
 	type change = func(*world.World, *record.Job)
-	aCopy := policy.Find{FoundVolume: bidding.FoundVolume{Copy: true}}
+	aCopy := policy.Find{Copy: true}
 	foreign := policy.Find{Foreign: true}
 	prepared := policy.Find{Foreign: true, Empty: true}
 

@@ -193,7 +193,7 @@ func TestSharerPair(t *testing.T) {
 		sharer policy.Sharer
 		want   string
 	}{
-		{policy.Sharer{Overlap: sharing.Overlap{Data: "uploads", SameProgram: true}, OtherProject: true}, "a b uploads"},
+		{policy.Sharer{Data: "uploads", SameProgram: true, OtherProject: true}, "a b uploads"},
 		{policy.Sharer{Overlap: server, OtherProject: true}, "a b db"},
 		{policy.Sharer{Overlap: server}, "a.0 b.1 db"},
 	} {

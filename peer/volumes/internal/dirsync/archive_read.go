@@ -262,7 +262,7 @@ func (u *unpacker) push(parent *os.Root, base string) error {
 	if err != nil {
 		return errors.Join(err, root.Close())
 	}
-	u.dirs = append(u.dirs, &openDir{Target: Target{root: root}, base: base, handle: handle})
+	u.dirs = append(u.dirs, &openDir{root: root, base: base, handle: handle})
 	return nil
 }
 

@@ -111,14 +111,14 @@ func (d *directory) stat(base string) (fileStat, error) {
 	if err != nil {
 		if inMountList && !errors.Is(err, fs.ErrNotExist) {
 			// The mount's server is down, or the mount admits only its owner.
-			return fileStat{Entry: Entry{Mode: fs.ModeDir | 0o755}, mount: true}, nil
+			return fileStat{Mode: fs.ModeDir | 0o755, mount: true}, nil
 		}
 		return st, d.pathError("stat", base, err)
 	}
 
 	if base != "." && st.isMountPoint(inMountList) {
 		// Keep only the mode and the owner, so that activity in the mount does not count as a change of the tree.
-		return fileStat{Entry: Entry{Mode: st.Mode, UID: st.UID, GID: st.GID}, mount: true}, nil
+		return fileStat{Mode: st.Mode, UID: st.UID, GID: st.GID, mount: true}, nil
 	}
 
 	st.id = idOf(d.rootDevice, st.device, st.inode)

@@ -36,11 +36,12 @@ func Describe(t testing.TB, root string) map[string]string {
 			return err
 		}
 		st := info.Sys().(*syscall.Stat_t)
-		line := fmt.Sprint(info.Mode(), " ", st.Uid, " ", st.Gid, " ", st.Rdev, " ", info.ModTime().UnixNano())
+		var line strings.Builder
+		fmt.Fprint(&line, info.Mode(), " ", st.Uid, " ", st.Gid, " ", st.Rdev, " ", info.ModTime().UnixNano())
 		switch {
 		case info.Mode()&fs.ModeSymlink != 0:
 			to, _ := os.Readlink(path)
-			line += " -> " + to
+			line.WriteString(" -> " + to)
 		case info.Mode().IsRegular():
 			b, err := os.ReadFile(path)
 			if err != nil {
@@ -50,18 +51,18 @@ func Describe(t testing.TB, root string) map[string]string {
 			if first[inode] == "" {
 				first[inode] = name
 			}
-			line += fmt.Sprintf(" links %d, as %s, %d bytes, sum %x",
+			fmt.Fprintf(&line, " links %d, as %s, %d bytes, sum %x",
 				st.Nlink, first[inode], len(b), crc64.Checksum(b, crc64.MakeTable(crc64.ECMA)))
 		}
 		if info.IsDir() || info.Mode().IsRegular() {
 			for _, key := range []string{"user.a", "security.capability", "system.posix_acl_access"} {
 				value := make([]byte, 1024)
 				if n, err := unix.Lgetxattr(path, key, value); err == nil {
-					line += fmt.Sprintf(" %s=%x", key, value[:n])
+					fmt.Fprintf(&line, " %s=%x", key, value[:n])
 				}
 			}
 		}
-		out[name] = line
+		out[name] = line.String()
 		return nil
 	}))
 	return out

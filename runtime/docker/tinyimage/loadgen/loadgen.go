@@ -5,6 +5,7 @@ package loadgen
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 )
@@ -24,11 +25,13 @@ type Result struct {
 }
 
 func (r Result) String() string {
-	text := fmt.Sprintf("of %d requests, %d failed and %d took over %s; the longest took %s", r.Sent, len(r.Failed), r.Slow, slow, r.Longest)
+	var text strings.Builder
+	fmt.Fprintf(&text, "of %d requests, %d failed and %d took over %s; the longest took %s",
+		r.Sent, len(r.Failed), r.Slow, slow, r.Longest)
 	for _, failure := range r.Failed[:min(len(r.Failed), 10)] {
-		text += "\n" + failure
+		text.WriteString("\n" + failure)
 	}
-	return text
+	return text.String()
 }
 
 // Run calls request with the numbers from 0 until ctx ends, for ten minutes at most, and then waits for the open calls. No call waits for

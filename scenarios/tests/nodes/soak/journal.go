@@ -95,7 +95,7 @@ type account struct {
 func newJournal(names []string) *journal {
 	jn := &journal{jobs: map[string]*account{}}
 	for _, n := range names {
-		jn.jobs[n] = &account{name: n, claims: []claim{{want: want{gone: true}}}}
+		jn.jobs[n] = &account{name: n, claims: []claim{{gone: true}}}
 	}
 	return jn
 }

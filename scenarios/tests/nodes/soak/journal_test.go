@@ -27,7 +27,7 @@ func unsure(j *api.Job) claim {
 func TestJournal(t *testing.T) {
 	v1, v2, v2other, v3 := said(1000, 1, 2, "a"), said(1000, 2, 3, "a"), said(1000, 2, 4, "b"), said(1000, 3, 1, "a")
 	again := said(2000, 1, 2, "c")
-	gone := claim{want: want{gone: true}, incarnation: 1000, version: 3}
+	gone := claim{gone: true, incarnation: 1000, version: 3}
 	create := unsure(again)
 	create.incarnation = 0
 	type step func(*journal)

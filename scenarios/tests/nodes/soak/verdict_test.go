@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 // settled returns a healthy cluster of two nodes: web-1 has two tasks that run, one job is stopped,
@@ -28,8 +27,8 @@ func settled() (accounts []Account, instances []Instance, names []string) {
 		}})
 	}
 	instances = []Instance{
-		{Instance: lab.Instance{Dir: "/lab/n1/c0", Task: "web-1.0", Epoch: 1, Node: "node-a"}, Spec: "s1"},
-		{Instance: lab.Instance{Dir: "/lab/n2/c1", Task: "web-1.1", Epoch: 3, Node: "node-b"}, Spec: "s1"}, // kept from an earlier epoch
+		{Dir: "/lab/n1/c0", Task: "web-1.0", Epoch: 1, Node: "node-a", Spec: "s1"},
+		{Dir: "/lab/n2/c1", Task: "web-1.1", Epoch: 3, Node: "node-b", Spec: "s1"}, // kept from an earlier epoch
 	}
 	return accounts, instances, []string{"web-1", "still", "once"}
 }
@@ -59,14 +58,14 @@ func TestVerdict(t *testing.T) {
 		"its owner is dead": {func(a []Account, _ *[]Instance, _ *[]string) { a[1].ID = "another" }, "n2, which is dead"},
 		"nothing is of it":  {func(_ []Account, c *[]Instance, _ *[]string) { *c = (*c)[1:] }, "has no process or container"},
 		"it runs twice": {func(_ []Account, c *[]Instance, _ *[]string) {
-			*c = append(*c, Instance{Instance: lab.Instance{Dir: "/lab/n2/c9", Task: "web-1.0"}})
+			*c = append(*c, Instance{Dir: "/lab/n2/c9", Task: "web-1.0"})
 		}, "web-1.0 runs twice"},
 		"it is another copy": {func(_ []Account, c *[]Instance, _ *[]string) { (*c)[0].Dir = "/lab/n1/c9" },
 			"/lab/n1/c9 belongs to web-1.0@1"},
 		"it is at another node": {func(_ []Account, c *[]Instance, _ *[]string) { (*c)[0].Node = "node-b" }, "web-1.0@1 on node-b"},
 		"it runs something old": {func(_ []Account, c *[]Instance, _ *[]string) { (*c)[0].Spec = "s0" }, "runs specification s0"},
 		"something is left": {func(_ []Account, c *[]Instance, _ *[]string) {
-			*c = append(*c, Instance{Instance: lab.Instance{Task: "still.0", Epoch: 4}})
+			*c = append(*c, Instance{Task: "still.0", Epoch: 4})
 		},
 			"still.0@4, which no node reports as running"},
 	}

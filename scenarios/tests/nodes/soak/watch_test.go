@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
-	"github.com/exitae337/orchestergo/scenarios/lab"
 )
 
 func TestWatch(t *testing.T) {
@@ -28,7 +27,7 @@ func TestWatch(t *testing.T) {
 		tick++
 	}
 	task := func(name string, node api.NodeID, epoch uint64, cpus api.CPUs) Instance {
-		return Instance{Instance: lab.Instance{Dir: name + string(node), Task: name, Epoch: epoch, Node: node},
+		return Instance{Dir: name + string(node), Task: name, Epoch: epoch, Node: node,
 			Takes: api.Resources{CPUs: cpus}}
 	}
 	look()                                                      // never seen before, so it is still being placed
@@ -52,7 +51,7 @@ func TestWatch(t *testing.T) {
 	}
 	// of another job of that name
 	look(task("web.0", "b", 2, 0), task("cold.0", "a", 1, 0),
-		Instance{Instance: lab.Instance{Dir: "x", Task: "cold.0"}, Incarnation: "2000"})
+		Instance{Dir: "x", Task: "cold.0", Incarnation: "2000"})
 	if len(w.faults) > 0 {
 		t.Errorf("faults where there are none: %v", w.faults)
 	}

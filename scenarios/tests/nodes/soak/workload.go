@@ -252,7 +252,7 @@ func (wl *workload) submit(name string) request {
 }
 
 func (wl *workload) remove(name string, base claim) request {
-	next := claim{want: want{gone: true}, incarnation: base.incarnation, version: base.version + 1}
+	next := claim{gone: true, incarnation: base.incarnation, version: base.version + 1}
 	return request{"remove", next, func(ctx context.Context, s api.Service) (api.Written, error) {
 		return s.Remove(ctx, name, api.WriteOptions{IfMatch: base.etag})
 	}}
@@ -297,8 +297,7 @@ func (wl *workload) request(ctx context.Context, n *lab.Node, name string, r req
 
 // refused reports whether an error means that nothing was changed. Other errors leave that open.
 func refused(err error) bool {
-	var e *api.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*api.Error](err); ok {
 		return rest.Status(e.Code) < http.StatusInternalServerError || e.Code == api.NotReady
 	}
 	return errors.Is(err, rest.ErrUnreachable)

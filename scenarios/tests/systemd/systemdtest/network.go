@@ -112,12 +112,13 @@ func (n *Network) add(t testing.TB, name string, init ...string) *Machine {
 
 	n.machines = append(n.machines, m)
 	t.Cleanup(func() { n.machines = slices.DeleteFunc(n.machines, func(o *Machine) bool { return o == m }) })
-	hosts := "127.0.0.1 localhost\n"
+	var hosts strings.Builder
+	hosts.WriteString("127.0.0.1 localhost\n")
 	for _, o := range n.machines {
-		hosts += o.Addr + " " + o.Name + "\n"
+		hosts.WriteString(o.Addr + " " + o.Name + "\n")
 	}
 	for _, o := range n.machines {
-		o.Write(t, "/etc/hosts", hosts)
+		o.Write(t, "/etc/hosts", hosts.String())
 	}
 	return m
 }
