@@ -94,8 +94,8 @@ func TestSharedAnonymousVolumeIsRenewedOnlyForAll(t *testing.T) {
 		r.write(0, "shop_app_code", "old")
 
 		since := r.Now()
-		r.run(compose+"up -dV app").Want(t, exit.Error, "also used by shop-web")
-		r.run(compose+"rm -sfv app").Want(t, exit.Error, "also used by shop-web")
+		r.run(compose+"up -dV app").Want(t, exit.Refused, "also used by shop-web")
+		r.run(compose+"rm -sfv app").Want(t, exit.Refused, "also used by shop-web")
 		r.WantStarts(since, 0, "refused commands")
 
 		renewal := r.must(compose + "up -dV")

@@ -247,7 +247,7 @@ func TestFailedPurgeRaisesAnAlert(t *testing.T) {
 		r.mountAt(filepath.Join(dirs[0], "disk"))
 		moved := filepath.Join(dirs[0]+".erasing", "disk")
 
-		r.run("volume rm --purge "+name).Want(t, exit.Error, "cannot purge")
+		r.run("volume rm --purge "+name).Want(t, exit.Refused, "cannot purge")
 		defer func() { _ = unix.Unmount(moved, unix.MNT_DETACH) }() // it fails if the test has unmounted it
 		r.wantAlert(api.AlertDeleteFailed, name)
 
@@ -284,7 +284,7 @@ func TestBorrowedAnonymousVolumeIsRefusedAtOnce(t *testing.T) {
 		r.must("rm shop-db")
 
 		began := time.Now()
-		r.run("volume rm "+volume).Want(t, exit.Error, "is used by shop-backup")
+		r.run("volume rm "+volume).Want(t, exit.Refused, "is used by shop-backup")
 		r.Refused(api.VolumeInUse)(r.Nodes[2].Agent.RemoveVolume(t.Context(), volume, ""))
 		if took := time.Since(began); took > 2*time.Second {
 			t.Errorf("got the refusals after %v, want them at once", took)

@@ -243,8 +243,8 @@ func TestAnonymousVolumeOfARemovedServiceStaysWhileAnotherMountsIt(t *testing.T)
 		y.do("m1: orch compose down %s", ofShop).want(0)
 
 		const refusal = "is used by shop-backup, through volumes_from"
-		y.do("orch volume rm shop-db_anon").want(1, refusal)
-		y.do("m1: orch compose down --volumes %s", ofShop).want(1, refusal)
+		y.do("orch volume rm shop-db_anon").want(4, refusal)
+		y.do("m1: orch compose down --volumes %s", ofShop).want(4, refusal)
 
 		y.do("orch rm shop-backup").want(0)
 		y.do("orch volume rm shop-db_anon").want(0)

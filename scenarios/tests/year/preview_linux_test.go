@@ -83,7 +83,7 @@ func TestDryRunsSayWhatBecomesOfData(t *testing.T) {
 		y.do("orch rm a --dry-run").want(0, "volume va on m1 would be kept")
 		y.do("orch rm a --volumes --dry-run").want(0, "volume va on m1 would be deleted", "the copy of va on m2 would be deleted")
 		y.do("orch volume rm va --node m2 --dry-run").want(0, "the copy of va on m2 would be deleted")
-		y.do("orch volume rm va --dry-run").want(1, "is used by a")
+		y.do("orch volume rm va --dry-run").want(4, "is used by a")
 		y.wantCopies("va", 1)
 		y.wantHome("m1", "va")
 
