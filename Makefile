@@ -43,13 +43,14 @@ dist: ## build archives, .deb and .rpm packages, and checksums in DIST=dist (for
 	@rm -r '$(DIST)/.programs'
 
 test: build ## run go test -short ./... and a smoke test with real nodes
-	@$(SUITE) test
+	@$(SUITE) $(MORE) test
 
-test-all: build ## run make test, all tests that -short skips, and the Docker, systemd, browser and race tests
-	@$(SUITE) test test-all
+# These targets extend the run of make test, so that the suite knows which tests it need not repeat.
+test-all: MORE = test-all
+test-all: test ## run make test, all tests that -short skips, and the Docker, systemd, browser and race tests
 
-test-ci: build ## run what make test-all adds to make test, without the slowest tests of real nodes
-	@$(SUITE) -quick test-all
+test-ci: MORE = -quick test-all
+test-ci: test ## run make test-all without the weekly tests
 
 # A seed does not determine these runs, so CI leaves them out. Each test skips itself unless a flag or variable asks for it.
 FIRST ?= 1
@@ -128,9 +129,12 @@ client: build ## generate a Go client from the OpenAPI document and test it agai
 	$(TOOL) oapi-codegen -config .ci/client/config.yaml api/rest/openapi.json
 	cd .ci/client && go mod tidy -diff && go vet ./... && ORCH_BIN='$(CURDIR)/bin/orch' go test -count=1 ./...
 
-check: build lint ## check formatting, vet, lint, imports and modules, and build for all platforms
+# Another platform takes minutes to compile, and macOS on amd64 has no code of its own. make dist builds that too.
+check: PLATFORMS = linux/amd64 linux/arm64 darwin/arm64
+check: build lint ## check formatting, vet, lint, go fix, imports and modules, and build for Linux and macOS
 	go run ./.ci/arrows
 	go mod tidy -diff
+	go fix -diff ./... $(CHECKERS)
 	$(VET_MACOS)
 	@for p in $(PLATFORMS); do \
 		echo "build for $$p"; \

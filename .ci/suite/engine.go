@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/docker/docker/api/types/container"
@@ -26,6 +27,9 @@ type sandbox struct {
 func openSandbox(ctx context.Context, flavor dockertest.Flavor) (sandbox, error) {
 	// The host's module proxy is not reachable from inside, and earlier releases need other modules than this tree.
 	for _, release := range releasetest.All {
+		if *quick && slices.Contains(weeklyReleases, release) {
+			continue
+		}
 		if _, err := release.Build(); err != nil && !errors.Is(err, releasetest.ErrNoHistory) {
 			return sandbox{}, err
 		}

@@ -136,6 +136,14 @@ func (g group) has(pkg string) bool {
 	})
 }
 
+// continuesShort reports whether the group runs its tests as the group short does, so that it need not repeat those.
+func (g group) continuesShort() bool { return !g.repeats && !g.race && g.docker == "" }
+
+// expected returns the tests that must have a result, or nil if the group names none.
+func (g group) expected() []string {
+	return slices.DeleteFunc(slices.Clone(g.tests), func(test string) bool { return slices.Contains(g.leftOut, test) })
+}
+
 // choose returns the groups with one of the names, or of a target with one of the names.
 func choose(names []string) (chosen []group, err error) {
 	var known []string

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -102,6 +103,9 @@ func run(ctx context.Context, names []string) (ok bool, err error) {
 func runGroups(ctx context.Context, r *report, chosen []group, packages []string) {
 	for _, g := range chosen {
 		own := slices.DeleteFunc(slices.Clone(packages), func(pkg string) bool { return !g.has(pkg) })
+		if g.continuesShort() && len(r.failures) == 0 { // a panic keeps the short run from listing all tests
+			own, g.tests = r.shortRun.remaining(own)
+		}
 		if len(own) == 0 {
 			continue
 		}
@@ -136,6 +140,7 @@ func runGroup(ctx context.Context, r *report, g group, packages []string) {
 	}()
 
 	r.groupSkips = g.skips
+	r.isShort = g.name == "short"
 	failed := len(r.failures)
 	inMemory := filesOfOrch(box.path(memory))
 	goTest(ctx, r, g, box, packages)
@@ -143,7 +148,7 @@ func runGroup(ctx context.Context, r *report, g group, packages []string) {
 	// After a panic, it is no news that tests have not run or have not cleaned up.
 	if ctx.Err() == nil && len(r.failures) == failed {
 		if *only == "" {
-			r.expect(packages, g.tests)
+			r.expect(packages, g.expected())
 		}
 		if box.daemon != nil { // groups share the host's directory, which is checked at the end
 			r.expectNothingLeft(g.name, box.path(memory), inMemory)
@@ -245,7 +250,7 @@ func goFlags(g group, strict bool) []string {
 		flags = append(flags, "-run="+anyOf(g.tests))
 	}
 	if g.leftOut != nil {
-		flags = append(flags, "-skip="+anyOf(g.leftOut))
+		flags = append(flags, "-skip="+anyPath(g.leftOut))
 	}
 	return flags
 }
@@ -253,6 +258,15 @@ func goFlags(g group, strict bool) []string {
 // anyOf returns a pattern that matches exactly the named tests.
 func anyOf(tests []string) string {
 	return "^(" + strings.Join(tests, "|") + ")$"
+}
+
+// anyPath is like anyOf, but a name can also be that of a subtest, such as TestUpgrade/0.6.0.
+func anyPath(tests []string) string {
+	var patterns []string
+	for _, name := range tests {
+		patterns = append(patterns, "^"+strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^")+"$")
+	}
+	return strings.Join(patterns, "|")
 }
 
 // spin keeps a core busy until ctx ends.

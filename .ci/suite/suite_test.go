@@ -10,7 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/scenarios/tests/releasetest"
 )
 
 // The targets test and test-all together must run the whole tests of each package once.
@@ -69,10 +71,57 @@ func TestWeeklyTestsExist(t *testing.T) {
 		}
 
 		for _, test := range tests {
+			test, _, _ = strings.Cut(test, "/")
 			if got := strings.Count(source.String(), "\nfunc "+test+"("); got != 1 {
 				t.Errorf("the group %s: got %d tests named %s, want 1", name, got, test)
 			}
 		}
+	}
+}
+
+func TestCIBuildsAReleaseOfEachFormat(t *testing.T) {
+	built := map[int]bool{}
+	for _, release := range releasetest.All {
+		built[release.Format] = built[release.Format] || !slices.Contains(weeklyReleases, release)
+	}
+	for format := api.FormatOne; format <= releasetest.Latest.Format; format++ {
+		if !built[format] {
+			t.Errorf("got no release of format %d in CI, want one", format)
+		}
+	}
+}
+
+func TestRestOfShortRun(t *testing.T) {
+	r := newReport(io.Discard, false)
+	r.isShort = true
+	for _, e := range []event{
+		{Package: "done", Action: "pass", Test: "TestQuick"},
+		{Package: "long", Action: "pass", Test: "TestQuick"},
+		{Package: "long", Action: "skip", Test: "TestLong"},
+		{Package: "long", Action: "skip", Test: "TestTable/long"},
+		{Package: "long", Action: "pass", Test: "TestTable/quick"},
+		{Package: "long", Action: "pass", Test: "TestTable"},
+		{Package: "other", Action: "skip", Test: "TestOfAnotherGroup"},
+	} {
+		r.add(e)
+	}
+
+	for _, tt := range []struct{ packages, wantPackages, wantTests string }{
+		{"done long", "long", "TestLong TestTable"},
+		{"done", "", ""},
+		{"done long unknown", "done long unknown", ""},
+	} {
+		packages, tests := r.shortRun.remaining(strings.Fields(tt.packages))
+		if strings.Join(packages, " ") != tt.wantPackages || strings.Join(tests, " ") != tt.wantTests {
+			t.Errorf("%s: got %q and %q, want %q and %q", tt.packages, packages, tests, tt.wantPackages, tt.wantTests)
+		}
+	}
+}
+
+func TestSubtestsCanBeLeftOut(t *testing.T) {
+	got := anyPath([]string{"TestA", "TestUpgrade/0.6.0"})
+	if want := `^TestA$|^TestUpgrade$/^0\.6\.0$`; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
