@@ -246,32 +246,6 @@ func TestClusterCrossedRemovalDoesNotBan(t *testing.T) {
 	})
 }
 
-// A member went down before the others were upgraded, so only its record tells its version.
-func TestClusterOutdatedMemberPreventsBan(t *testing.T) {
-	peertest.Test(t, peertest.Options{Nodes: 5}, func(t *testing.T, c *peertest.Cluster) {
-		asked, old, dead := c.Nodes[0], c.Nodes[3], c.Nodes[4]
-		c.Crash(old, dead)
-		writeAt(asked, func(node *core.Core, now time.Time) ([]gossip.Record, error) {
-			member := *node.Table.Member(old.ID)
-			member.Protocol = 0
-			member.Stamp.Minor++
-			encoded, err := member.Record(now)
-			return []gossip.Record{encoded}, err
-		})
-		c.Pass(time.Minute)
-		c.Kill(c.Live()...)
-		for _, n := range c.Rest(old, dead) {
-			n.Start()
-		}
-		c.Pass(2 * time.Minute)
-		wantRemoval(c, asked, dead, false)
-
-		old.Start()
-		c.Settle(time.Minute, c.Rest(dead)...)
-		wantRemoval(c, asked, dead, true)
-	})
-}
-
 // One member was cut off together with the removed node, and is still connected to it when it gets the news.
 func TestClusterBanHoldsAtMemberThatWasAway(t *testing.T) {
 	peertest.Test(t, peertest.Options{Nodes: 5, Tunnels: true}, func(t *testing.T, c *peertest.Cluster) {

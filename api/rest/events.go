@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -286,8 +285,7 @@ func (c *Client) readEvents(ctx context.Context, f api.EventFilter, each func(ap
 		return err
 	}
 	defer res.Body.Close() // cancels the stream if it is still open
-	lines := bufio.NewScanner(res.Body)
-	lines.Buffer(nil, maxLogEntry)
+	lines := scanLines(res.Body)
 	for lines.Scan() {
 		dead.Reset(streamTimeout)
 		var e api.Event

@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -221,8 +220,7 @@ func (c *Client) readLogs(ctx context.Context, rt route, q request, each func(ap
 		return err
 	}
 	defer res.Body.Close() // cancels the stream if it is still open
-	lines := bufio.NewScanner(res.Body)
-	lines.Buffer(nil, maxLogEntry)
+	lines := scanLines(res.Body)
 	for lines.Scan() {
 		if len(lines.Bytes()) == 0 {
 			continue // keep-alive

@@ -1,15 +1,11 @@
 package rest
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 )
-
-// maxLogEntry is the maximum size in bytes of a line in a JSON lines stream.
-const maxLogEntry = 1 << 20
 
 // writeProgress streams the progress of a long request: it writes a line of JSON each time that do calls each.
 func writeProgress[T any](s *Server, w http.ResponseWriter, r *http.Request, do func(ctx context.Context, each func(T) error) error) error {
@@ -42,8 +38,7 @@ func readProgress[T any](ctx context.Context, c *Client, rt route, q request, ea
 		return err
 	}
 	defer res.Body.Close() // cancels any unfinished work on the nodes
-	lines := bufio.NewScanner(res.Body)
-	lines.Buffer(nil, maxLogEntry)
+	lines := scanLines(res.Body)
 	for lines.Scan() {
 		var one T
 		if err := json.Unmarshal(lines.Bytes(), &one); err != nil {

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -68,4 +69,11 @@ func TestChangeThatStaysInvisibleWarns(t *testing.T) {
 	f.Drains = api.NodeReady
 	got := clitest.InTime(t, f, clitest.Setup{Args: []string{"node", "drain", "-d", "home"}})
 	got.Want(t, exit.Done, "does not show it yet")
+}
+
+// An agent that does not answer costs one timeout, not one for each request.
+func TestNodeRemovalEndsAtTheFirstTimeout(t *testing.T) {
+	f := clitest.ExampleCluster()
+	f.Err = context.DeadlineExceeded
+	clitest.Orch(f, "node", "rm", "unknown").Want(t, exit.Unreachable, "timed out")
 }
