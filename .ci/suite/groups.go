@@ -24,7 +24,7 @@ type group struct {
 	short      bool // with -short, and without the integration tests; outside CI, go test may answer from its cache
 	race       bool // under the race detector
 	wide       bool // more packages run at once than there are cores, since many of them mostly wait
-	background bool // it runs beside the other groups at the lowest priority, so its tests must not depend on real time
+	background bool // after the group short, it runs beside the others at the lowest priority, so its long tests must not use real time
 
 	skips []string // the skips that CI allows in this group only, like expectedSkips
 }
@@ -40,8 +40,12 @@ var groups = []group{
 		dirs: []string{"scenarios/tests/smoke"},
 	},
 	{
-		name: "packages", target: "test-all", about: "the whole tests of most packages, with their virtual clusters",
+		name: "packages", target: "test-all", about: "the long tests of most packages",
 		wide: true,
+	},
+	{
+		name: "clusters", target: "test-all", about: "whole nodes and commands in virtual time",
+		dirs: virtualClusters, background: true,
 	},
 	{
 		name: "scripts", target: "test-all", about: "the scripts of the simulator and of the operator's year",
@@ -111,6 +115,12 @@ var shortSkips = []string{`: ` + testkit.ShortSkip + `$`, `: integration test; `
 // raceSkip matches the tests in virtual time that skip themselves under the race detector. In the packages of the group drivers, only
 // the group short runs such tests, so they must not call testkit.Long.
 const raceSkip = `: ` + testkit.RaceSkip + `$`
+
+// virtualClusters are the packages whose long tests run in virtual time, or only compute.
+var virtualClusters = []string{
+	"cmd/orch/commands", "peer", "peer/images/standby", "peer/images/survey", "peer/logs/logcopy", "peer/loop", "peer/monitor",
+	"peer/requests",
+}
 
 // concurrent are the directories whose packages share the most between goroutines. TestNoDataRaces covers whole nodes.
 var concurrent = []string{

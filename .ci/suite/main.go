@@ -72,25 +72,15 @@ func run(ctx context.Context, names []string) (ok bool, err error) {
 		}
 	}
 
-	var foreground, background []group
-	for _, g := range chosen {
-		if *quick {
-			g.leftOut = weekly[g.name]
-		}
-
-		g.background = g.background && len(chosen) > 1 && !*busy // it would starve beside the CPU load
-		if g.background {
-			background = append(background, g)
-		} else {
-			foreground = append(foreground, g)
+	if *quick {
+		for i, g := range chosen {
+			chosen[i].leftOut = weekly[g.name]
 		}
 	}
 
 	r := newReport(os.Stdout, os.Getenv("CI") == "true")
 	inMemory := filesOfOrch(memory)
-	wait := inBackground(r, func(own *report) { runGroups(ctx, own, background, packages) })
-	runGroups(ctx, r, foreground, packages)
-	wait()
+	runChosen(ctx, r, chosen, packages)
 	if len(r.failures) == 0 {
 		r.expectNothingLeft(strings.Join(names, " "), memory, inMemory)
 	}
@@ -99,14 +89,44 @@ func run(ctx context.Context, names []string) (ok bool, err error) {
 	return r.summarize(), nil
 }
 
+// runChosen runs the group short first, if it is chosen, and then the others without the tests that it has finished.
+func runChosen(ctx context.Context, r *report, chosen []group, packages []string) {
+	var short shortRun
+	if len(chosen) > 0 && chosen[0].name == "short" {
+		r.shortRun = shortRun{}
+		runGroups(ctx, r, chosen[:1], packages, nil)
+		chosen = chosen[1:]
+		if len(r.failures) == 0 { // a panic keeps a package from listing all its tests
+			short = r.shortRun
+		}
+		r.shortRun = nil
+	}
+
+	// Short tests may depend on real time, and no test would get a core beside the CPU load.
+	mayStarve := short != nil && !*busy
+	var foreground, background []group
+	for _, g := range chosen {
+		g.background = g.background && mayStarve
+		if g.background {
+			background = append(background, g)
+		} else {
+			foreground = append(foreground, g)
+		}
+	}
+
+	wait := inBackground(r, func(own *report) { runGroups(ctx, own, background, packages, short) })
+	runGroups(ctx, r, foreground, packages, short)
+	wait()
+}
+
 // runGroups runs the groups one after another, each with its share of the packages.
-func runGroups(ctx context.Context, r *report, chosen []group, packages []string) {
+func runGroups(ctx context.Context, r *report, chosen []group, packages []string, short shortRun) {
 	for _, g := range chosen {
 		own := slices.DeleteFunc(slices.Clone(packages), func(pkg string) bool { return !g.has(pkg) })
-		if g.continuesShort() && len(r.failures) == 0 { // a panic keeps the short run from listing all tests
-			own, g.tests = r.shortRun.remaining(own)
+		if g.continuesShort() {
+			own, g.tests = short.remaining(own)
 		}
-		if len(own) == 0 {
+		if len(own) == 0 || ctx.Err() != nil {
 			continue
 		}
 
@@ -140,7 +160,6 @@ func runGroup(ctx context.Context, r *report, g group, packages []string) {
 	}()
 
 	r.groupSkips = g.skips
-	r.isShort = g.name == "short"
 	failed := len(r.failures)
 	inMemory := filesOfOrch(box.path(memory))
 	goTest(ctx, r, g, box, packages)

@@ -24,8 +24,7 @@ type report struct {
 	broken   map[string]bool // the packages that are running and have a failed test
 	ended    map[id]bool     // the tests of this group that have a result
 	timings  timings         // of this group
-	shortRun shortRun        // filled while isShort is set
-	isShort  bool            // the current group is the group short
+	shortRun shortRun        // collects the results while the group short runs; otherwise nil
 	times    []string        // the name and duration of each group that has ended
 	passed   int
 	failures []failure
@@ -52,7 +51,7 @@ type event struct {
 
 func newReport(out io.Writer, strict bool) *report {
 	return &report{out: out, strict: strict, output: map[id][]string{},
-		broken: map[string]bool{}, ended: map[id]bool{}, timings: timings{}, shortRun: shortRun{}, skips: map[string][]string{}}
+		broken: map[string]bool{}, ended: map[id]bool{}, timings: timings{}, skips: map[string][]string{}}
 }
 
 // read adds the output of go test -json.
@@ -110,7 +109,7 @@ func (r *report) endTest(of id, action string) {
 	lines := r.output[of]
 	delete(r.output, of)
 	r.ended[of] = true
-	if r.isShort {
+	if r.shortRun != nil {
 		r.shortRun.add(of, action == "skip")
 	}
 

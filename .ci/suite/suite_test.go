@@ -93,7 +93,7 @@ func TestCIBuildsAReleaseOfEachFormat(t *testing.T) {
 
 func TestRestOfShortRun(t *testing.T) {
 	r := newReport(io.Discard, false)
-	r.isShort = true
+	r.shortRun = shortRun{}
 	for _, e := range []event{
 		{Package: "done", Action: "pass", Test: "TestQuick"},
 		{Package: "long", Action: "pass", Test: "TestQuick"},
