@@ -241,8 +241,12 @@ func openContainer(raw json.RawMessage) *jsontext.Decoder {
 
 // unquote decodes a valid JSON string.
 func unquote(raw json.RawMessage) string {
-	text, _ := jsontext.AppendUnquote(nil, raw) // only reports a lone surrogate, which it replaces
-	return string(text)
+	if !bytes.ContainsRune(raw, '\\') {
+		return string(raw[1 : len(raw)-1])
+	}
+	var text string
+	_ = json.Unmarshal(raw, &text) // cannot fail
+	return text
 }
 
 // jobSynonyms maps the names that Compose, Nomad and Kubernetes use to the fields of a job.

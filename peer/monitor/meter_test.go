@@ -22,7 +22,7 @@ type machine struct {
 func (m *machine) measure(context.Context) ([]monitor.MeasuredTask, error) {
 	m.measured++
 	c := runtime.Container{ID: "c", StartedAt: m.started}
-	return []monitor.MeasuredTask{{Container: c, Stats: runtime.Stats{At: time.Now(), CPU: m.cpu()}}}, nil
+	return []monitor.MeasuredTask{{Container: c, At: time.Now(), CPU: m.cpu()}}, nil
 }
 
 // use has the container use so many cores from now on.

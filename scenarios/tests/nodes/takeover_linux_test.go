@@ -75,7 +75,7 @@ func (w *recordedWork) checkRuns(want map[string]int) error {
 	}
 
 	got := map[string]int{}
-	for _, job := range strings.Fields(string(diary)) {
+	for job := range strings.FieldsSeq(string(diary)) {
 		got[job]++
 	}
 	if !maps.Equal(got, want) {
