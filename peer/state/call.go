@@ -31,8 +31,8 @@ func (s *State) ListFromAll[Req, Resp, T any](ctx context.Context, op rpc.Op[Req
 	return out
 }
 
-// CollectFromAll is [State.ListFromAll] for callers that must know whether the list is complete. It also returns the error of a node that has
-// failed.
+// CollectFromAll is [State.ListFromAll] for callers that must know whether the list is complete. It also returns the error of a node that
+// has failed.
 func (s *State) CollectFromAll[Req, Resp, T any](
 	ctx context.Context, op rpc.Op[Req, Resp], req Req, list func(Resp) []T,
 ) (out []T, failure error) {
