@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 	"github.com/exitae337/orchestergo/scenarios/tests/rig"
 )
@@ -52,8 +53,15 @@ func TestDockerDiskIsFull(t *testing.T) {
 		t.Errorf("db is %s in %.12s after %d restarts (%s), want that it still runs in %.12s",
 			now.State, now.ContainerID, now.Restarts, now.Reason, before.ContainerID)
 	}
-	types(0, "rm", "db")
+
+	// The reserve is used up, so the removal is stored only if it happens to fit into free pages. It takes effect either way.
+	_, err := n.Service().Remove(ctx, "db", api.WriteOptions{})
+	if api.CodeOf(err) != api.NotStored {
+		must(t, err)
+	}
+	t.Logf("the removal returned %v", err)
 	rig.HasNone(ctx, t, n, "db")
+
 	must(t, lab.FreeDisk(n))
 	rig.AllSay(ctx, t, lab, n, "")
 }
