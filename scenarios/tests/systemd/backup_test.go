@@ -58,7 +58,7 @@ func (f *fleet) backUpCutOff(t *testing.T) {
 	exitsWith(t, f.laptop, through("third")+".new --force", 0, warning, "0 secrets")
 	exitsWith(t, f.laptop, "ORCH_API=ssh://root@third,ssh://root@first orch cluster backup next.orch", 0, warning, "1 secret")
 	f.third.Copy(t, releasetest.Latest.Binary(t), "/usr/local/bin/orch")
-	exitsWith(t, f.laptop, through("third"), 4, warning, "secret late")
+	exitsWith(t, f.laptop, through("third"), 4, warning, "--force")
 	exitsWith(t, f.laptop, "cksum nightly.orch", 0, want)
 	exitsWith(t, f.laptop, through("third")+" --force", 0, warning, "0 secrets")
 	exitsWith(t, f.laptop, through("first"), 0, "1 secret")
