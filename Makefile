@@ -42,15 +42,17 @@ dist: ## build archives, .deb and .rpm packages, and checksums in DIST=dist (for
 	go run ./.ci/dist -version '$(VERSION)' -programs '$(DIST)/.programs' -o '$(DIST)' $(PLATFORMS)
 	@rm -r '$(DIST)/.programs'
 
+# test-all and test-ci add their groups to the run of make test, because the suite repeats no test within one run.
+SUITE_ARGS =
+
 test: build ## run go test -short ./... and a smoke test with real nodes
-	@$(SUITE) $(MORE) test
+	@$(SUITE) $(SUITE_ARGS) test
 
-# These targets extend the run of make test, so that the suite knows which tests it need not repeat.
-test-all: MORE = test-all
-test-all: test ## run make test, all tests that -short skips, and the Docker, systemd, browser and race tests
+test-all: ## run make test, all tests that -short skips, and the Docker, systemd, browser and race tests
+	@$(MAKE) --no-print-directory test SUITE_ARGS=test-all
 
-test-ci: MORE = -quick test-all
-test-ci: test ## run make test-all without the weekly tests
+test-ci: ## run make test-all without the weekly tests
+	@$(MAKE) --no-print-directory test SUITE_ARGS='-quick test-all'
 
 # A seed does not determine these runs, so CI leaves them out. Each test skips itself unless a flag or variable asks for it.
 FIRST ?= 1
@@ -129,7 +131,7 @@ client: build ## generate a Go client from the OpenAPI document and test it agai
 	$(TOOL) oapi-codegen -config .ci/client/config.yaml api/rest/openapi.json
 	cd .ci/client && go mod tidy -diff && go vet ./... && ORCH_BIN='$(CURDIR)/bin/orch' go test -count=1 ./...
 
-# Another platform takes minutes to compile, and macOS on amd64 has no code of its own. make dist builds that too.
+# Each platform takes minutes to compile, so only make dist builds darwin/amd64, which has no code of its own.
 check: PLATFORMS = linux/amd64 linux/arm64 darwin/arm64
 check: build lint ## check formatting, vet, lint, go fix, imports and modules, and build for Linux and macOS
 	go run ./.ci/arrows

@@ -24,7 +24,7 @@ type group struct {
 	short      bool // with -short, and without the integration tests; outside CI, go test may answer from its cache
 	race       bool // under the race detector
 	wide       bool // more packages run at once than there are cores, since many of them mostly wait
-	background bool // after the group short, it runs beside the others at the lowest priority, so its long tests must not use real time
+	background bool // it runs beside the other groups at the lowest priority, so its long tests must not depend on real time
 
 	skips []string // the skips that CI allows in this group only, like expectedSkips
 }
@@ -146,7 +146,8 @@ func (g group) has(pkg string) bool {
 	})
 }
 
-// continuesShort reports whether the group runs its tests as the group short does, so that it need not repeat those.
+// continuesShort reports whether the group can leave out the tests that the group short has finished. A group with another engine or the
+// race detector cannot, because the same test may have another result there.
 func (g group) continuesShort() bool { return !g.repeats && !g.race && g.docker == "" }
 
 // expected returns the tests that must have a result, or nil if the group names none.

@@ -18,8 +18,8 @@ func (s shortRun) add(test id, skipped bool) {
 	s[test] = !skipped && (isWhole || !isKnown)
 }
 
-// remaining returns the packages that the short run has left something of, and the sorted names of those tests. If it has no result of some
-// package, as after a build error, remaining returns all packages, and nil for all their tests.
+// remaining returns the packages in which the short run has skipped tests, and the sorted names of those tests. If the short run has no
+// result for one of the packages, remaining returns all packages and no names, which means that all tests must run.
 func (s shortRun) remaining(packages []string) (unfinished, tests []string) {
 	hasResult, hasRest, names := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for test, isWhole := range s {

@@ -1,6 +1,6 @@
 // Package rest implements the HTTP server and Go client of the orch API. [Server] exposes an [api.Service] over HTTP, and [Client]
-// implements the same interface by calling a Server. Both share the route definitions (route.go) and the mapping from error codes to HTTP
-// statuses (problem.go). Each feature's file declares its routes and their permissions.
+// implements the same interface by calling a Server. Both share the route definitions (route.go) and the format of error responses
+// (problem.go). Each feature's file declares its routes and their permissions.
 //
 // Bodies are the JSON encoding of the types in package api. Errors are RFC 9457 problem details with an error code, and never have a 2xx
 // status. Responses identify the responding node, unless authentication failed.
