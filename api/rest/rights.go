@@ -119,9 +119,11 @@ func ownVolume(s *Server, r *http.Request, who api.Token) error {
 	for _, c := range copies {
 		jobs = append(jobs, c.Jobs...)
 	}
-	if len(jobs) == 0 && len(copies) > 0 && copies[0].Path == "" &&
-		slices.ContainsFunc(who.Projects, func(p string) bool { return strings.HasPrefix(pathName(r), p+"-") }) {
-		return nil // possibly an anonymous Compose volume; the node knows which project used it
+
+	// Only the nodes know in which project an anonymous volume was used.
+	hasProjectPrefix := slices.ContainsFunc(who.Projects, func(p string) bool { return strings.HasPrefix(pathName(r), p+"-") })
+	if len(jobs) == 0 && len(copies) > 0 && (copies[0].Path != "" || hasProjectPrefix) {
+		return nil
 	}
 	return s.own(r, who, "volume "+pathName(r), pathName(r), jobs)
 }

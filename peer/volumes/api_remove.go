@@ -37,6 +37,9 @@ func (m *Manager) removeVolume(ctx context.Context, name, node string, purge boo
 	if err := m.state.May(ctx, checkVolumeOwner, name); err != nil {
 		return nil, err
 	}
+	if err := m.checkTaskVolumeOwner(ctx, anonymous); err != nil {
+		return nil, err
+	}
 
 	nodeID, err := m.nodeToRemoveFrom(node, entries)
 	if err != nil {

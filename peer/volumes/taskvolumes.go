@@ -60,16 +60,50 @@ func (m *Manager) serveTaskVolumes(ctx context.Context, _ rpc.Empty) (rpc.Volume
 	}
 
 	w := m.state.View()
-	var entries []api.VolumeCopy
+	resp := rpc.VolumesResponse{Projects: map[string]string{}}
 	for _, volume := range all {
 		// Skip a volume that has a record: a job has since mounted it by name, so it is no longer anonymous.
 		key := record.VolumeKey{Name: volume.Name, Engine: w.Engine}
 		if w.Index.Volume(key).Exists() {
 			continue
 		}
-		entries = append(entries, status.TaskVolume(w, volume))
+		resp.Volumes = append(resp.Volumes, status.TaskVolume(w, volume))
+
+		// The job may be removed. A later job of its name may be in another project.
+		if job := w.Index.Job(volume.Job); job != nil && job.Incarnation() == volume.Incarnation {
+			resp.Projects[volume.Name] = cmp.Or(job.Spec.Project(), api.DefaultProject)
+		}
 	}
-	return rpc.VolumesResponse{Volumes: entries}, nil
+	return resp, nil
+}
+
+// checkTaskVolumeOwner returns a Forbidden error unless each listed anonymous volume was created for a job of the caller's projects.
+func (m *Manager) checkTaskVolumeOwner(ctx context.Context, entries []api.VolumeCopy) error {
+	who := api.CallerOf(ctx)
+	if who.Role == api.AdminRole {
+		return nil
+	}
+
+	isOwnJob := func(name string) bool {
+		job := m.state.View().Index.Job(name)
+		return job != nil && who.Has(job.Spec)
+	}
+	for _, entry := range entries {
+		if slices.ContainsFunc(entry.Jobs, isOwnJob) {
+			continue
+		}
+
+		// Only the volume's node knows which of the jobs with one name it has belonged to.
+		resp, err := rpc.TaskVolumes.Call(ctx, m.state.RPC, entry.Node, rpc.Empty{})
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(who.Projects, resp.Projects[entry.Name]) {
+			return api.Errorf(api.Forbidden, "volume %s does not belong to a project that token %s can access", entry.Name, who.Name).
+				WithHint("ask an admin to remove it")
+		}
+	}
+	return nil
 }
 
 // removeTaskVolume deletes the listed anonymous volume from the given node, or from all nodes if node
