@@ -60,7 +60,8 @@ func TestChooseData(t *testing.T) {
 		{"only a copy", on{"n2": aCopy}, nil, api.DataUndecided, "", reason.SearchOnlyCopy},
 		{"a constraint chooses", on{"n1": {}, "n2": {}}, onlyN2, api.DataFound, "n2", ""},
 		{"a constraint leaves a copy", on{"n1": {}, "n2": aCopy}, onlyN2, api.DataUndecided, "", reason.SearchOnlyCopy},
-		{"a constraint leaves nothing", on{"n1": {}}, onlyN2, api.DataNew, "", ""},
+		{"a constraint leaves nothing", on{"n1": {}}, onlyN2, api.DataUndecided, "", reason.SearchExcluded},
+		{"a constraint leaves an empty volume", on{"n1": {}, "n2": {Empty: true}}, onlyN2, api.DataUndecided, "", reason.SearchExcluded},
 		{"other data chooses", on{"n1": {}, "n2": {}}, tiedToN2, api.DataFound, "n2", ""},
 		{"other data is elsewhere", on{"n1": {}}, tiedToN2, api.DataUndecided, "", reason.SearchTied},
 
