@@ -123,6 +123,7 @@ func (v *Volume) Promote(priority int) {
 	v.Failover = nil
 	v.NestedMounts = nil
 	v.CopyDemand = nil
+	v.OutdatedBefore = time.Time{}
 }
 
 // Outrank sets the volume's priority to one above the other volume's. Both may be the same record.
@@ -142,6 +143,7 @@ func (v *Volume) MarkTasksMovedAway(leftAt time.Time) {
 	v.Lost = false
 	v.NestedMounts = nil
 	v.CopyDemand = nil
+	v.OutdatedBefore = time.Time{}
 }
 
 // Reinstate records that tasks use the volume again, because its successor is gone.

@@ -117,6 +117,8 @@ func (p *Planner) recordsForPromotion(
 		return records // there is no primary to demote
 	}
 
+	newPrimaryIn(records).OutdatedBefore = oldPrimary.OutdatedBefore // the other copies are no newer than before
+
 	oldNode := w.Node(w.NodesWithVolume(oldPrimary)[0])
 	newPrimaryIn(records).Failover = &record.Failover{
 		Engine:       oldPrimary.Key.Engine,
