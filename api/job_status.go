@@ -43,10 +43,13 @@ type Status struct {
 	OnlyNode string `json:"only_node,omitempty"`
 
 	// RollbackBlocked is set while a failed update is paused because a rollback would start an older image on data that the new image may
-	// have changed. It explains how to roll back anyway.
+	// have changed. It names a changed file if it can, and explains how to roll back anyway.
 	RollbackBlocked string `json:"rollback_blocked,omitempty"`
 	// RollbackImage is the image of the previous version, if it differs and an automatic rollback may start it on the job's data.
 	RollbackImage string `json:"rollback_image,omitempty"`
+	// DataUnchecked is true while the nodes have yet to check whether a new image has changed the job's data. They check once its tasks have
+	// failed or stopped.
+	DataUnchecked bool `json:"data_unchecked,omitempty"`
 
 	NextRun    *time.Time `json:"next_run,omitempty"`    // the time of the next scheduled run; omitted if the job is stopped
 	SkippedRun *time.Time `json:"skipped_run,omitempty"` // the last run that was skipped because the current run was still in progress

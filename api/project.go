@@ -108,9 +108,9 @@ func (j Job) BuildID() string {
 	return tag
 }
 
-// ImageData returns the paths that the job's image declares as VOLUME and at which the job mounts nothing but an anonymous volume. A
-// rollback of a project treats them as data. It returns nil if the project builds the image, since such a VOLUME is mostly inherited from
-// a base image. Tasks and volumes may include those of other jobs.
+// ImageData returns the paths that the job's image declares as VOLUME and at which the job has data in an anonymous volume. It returns
+// nil if the project builds the image, because a user who rolls back a project means its code. Tasks and volumes may include those of
+// other jobs.
 func (j Job) ImageData(tasks []Task, volumes []VolumeCopy) (paths []string) {
 	if j.BuildID() != "" {
 		return nil
@@ -118,7 +118,7 @@ func (j Job) ImageData(tasks []Task, volumes []VolumeCopy) (paths []string) {
 
 	for _, t := range tasks {
 		for _, s := range t.Storage {
-			if t.Job == j.Name && s.Declared && !s.ReadOnly {
+			if t.Job == j.Name && s.Declared && j.IsData(s) {
 				paths = append(paths, s.Path)
 			}
 		}
@@ -126,7 +126,8 @@ func (j Job) ImageData(tasks []Task, volumes []VolumeCopy) (paths []string) {
 
 	// An anonymous volume counts even if none of the given tasks reports it.
 	for _, v := range volumes {
-		if v.Path != "" && slices.Contains(v.Jobs, j.Name) && j.LeavesToImage(v.Path) {
+		isOwn := v.Path != "" && slices.Contains(v.Jobs, j.Name) && j.LeavesToImage(v.Path)
+		if isOwn && j.IsData(Storage{Path: v.Path, Kind: StorageAnonymous}) {
 			paths = append(paths, v.Path)
 		}
 	}

@@ -27,7 +27,7 @@ const (
 	StorageVolume    StorageKind = "volume"    // a named volume
 	StorageDirectory StorageKind = "directory" // a bind mount of a host file or directory
 	// StorageAnonymous is an anonymous volume from a Compose file or an image's VOLUME instruction. It stays with its task through updates,
-	// moves and drains. It is not replicated. If the node fails, the task starts without it, unless it has a known database server's files.
+	// moves and drains. It is not replicated. If the node fails, a database or a service with one replica waits for the data.
 	StorageAnonymous StorageKind = "anonymous"
 )
 
@@ -37,7 +37,7 @@ type Storage struct {
 	Kind     StorageKind `json:"kind"`
 	Source   string      `json:"source,omitempty"` // the volume name or host path; empty until the volume is created
 	ReadOnly bool        `json:"read_only,omitempty"`
-	Scratch  bool        `json:"scratch,omitempty"` // whether the data is disposable; see Job.Scratch
+	Scratch  bool        `json:"scratch,omitempty"` // whether the user has marked the data as disposable; see Job.Scratch
 	// Declared is true for an anonymous volume whose path is a VOLUME of the image. Such a volume has one writer at a time.
 	Declared bool `json:"declared,omitempty"`
 }
@@ -64,6 +64,22 @@ func (j Job) Storage(index int) (all []Storage) {
 	return all
 }
 
+// temporaryDirs are the directories in which programs keep files that they can do without.
+var temporaryDirs = []string{"/tmp", "/var/tmp", "/run", "/var/run", "/var/cache", "/var/log"}
+
+// IsDisposable reports whether a task of j may lose the files in s. That is so if the user has marked the path as scratch, or if s is an
+// anonymous volume in a directory for temporary files. Any other writable storage is data.
+func (j Job) IsDisposable(s Storage) bool {
+	mount := Volume{Target: s.Path}
+	if s.Kind == StorageAnonymous && slices.ContainsFunc(temporaryDirs, mount.isIn) {
+		return true
+	}
+	return slices.ContainsFunc(j.UserScratch(), mount.isIn)
+}
+
+// IsData reports whether a task of j can write files to s that must not be lost.
+func (j Job) IsData(s Storage) bool { return !s.ReadOnly && !j.IsDisposable(s) }
+
 // AnonymousVolume returns the mount that represents an anonymous volume of the named job at target. The caller must also add target to
 // Job.Scratch. A job stores an anonymous volume as a scratch volume.
 func AnonymousVolume(job, target string) Volume {
@@ -72,7 +88,7 @@ func AnonymousVolume(job, target string) Volume {
 
 // IsAnonymous reports whether the mount v of j is an anonymous volume. It returns false if the user also declared the path as scratch.
 func (j Job) IsAnonymous(v Volume) bool {
-	return j.hasAnonymousName(v) && slices.Contains(j.Scratch, v.Target) && !slices.ContainsFunc(j.UserScratch(), v.isIn)
+	return j.hasAnonymousName(v) && slices.Contains(j.Scratch, v.Target) && !j.IsDisposable(Storage{Path: v.Target})
 }
 
 // AnonymousVolumes returns the mounts of j that are anonymous volumes.
@@ -105,7 +121,7 @@ func (j Job) hasAnonymousName(v Volume) bool {
 // LeavesToImage reports whether an image VOLUME at target gets a persistent anonymous volume. This is the case if j neither mounts anything
 // at target nor declares it as scratch.
 func (j Job) LeavesToImage(target string) bool {
-	return !j.MountsAt(target) && !slices.ContainsFunc(j.UserScratch(), Volume{Target: target}.isIn)
+	return !j.MountsAt(target) && !j.IsDisposable(Storage{Path: target})
 }
 
 // MountsAt reports whether j mounts a volume, a directory or a tmpfs exactly at target.

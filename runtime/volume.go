@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
 )
@@ -51,6 +52,16 @@ type MountDriver interface {
 	MountsBelow(dir string) []string
 	// InspectDir describes a directory and its disk. It returns the zero value if they do not become known soon.
 	InspectDir(ctx context.Context, dir string) DirState
+}
+
+// LogDir is where tasks write their logs. It holds no database, and separate instances of a program often share it.
+const LogDir = "/var/log"
+
+// A ChangeFinder is a Driver that can search the mounts of its tasks for changes.
+type ChangeFinder interface {
+	// FindChange returns the container path of a file in a volume or host path that was created or written since that time, or of a
+	// directory that has lost a file. It returns "" if there is none. Owners, modes and everything below [LogDir] do not count.
+	FindChange(ctx context.Context, mount api.Volume, since time.Time) (string, error)
 }
 
 // DirState describes a directory of the machine.

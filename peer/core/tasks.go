@@ -48,6 +48,7 @@ type Tasks struct {
 type slotState struct {
 	recordDataAt   time.Time          // no action.RecordPin is executed before this time; the last may have failed
 	checkWritersAt time.Time          // no action.CheckWriters is executed before this time
+	checksData     bool               // an action.CheckData is being executed
 	restarts       reconcile.Restarts // starts of an earlier instance on this node
 	reclaims       reclaims           // how often this node has reclaimed the slot
 }
@@ -296,6 +297,10 @@ func (t *Tasks) recordActions(actions []action.Action, now time.Time) (remaining
 				state.checkWritersAt = now.Add(writerWarningPause)
 				remaining = append(remaining, a)
 			}
+		case action.CheckData:
+			if t.beginDataCheck(a) {
+				remaining = append(remaining, a)
+			}
 		default:
 			remaining = append(remaining, a)
 		}
@@ -365,6 +370,8 @@ func (t *Tasks) flowFor(a action.Action) *flow.Flow {
 		return t.copyOutputFlow(a)
 	case action.CheckWriters:
 		return t.flows.add(func(f *flow.Flow) { t.refreshWriterWarning(f, a) })
+	case action.CheckData:
+		return t.flows.add(func(f *flow.Flow) { t.checkData(f, a) })
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"slices"
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
@@ -9,7 +8,6 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/action"
 	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/world"
 	"github.com/exitae337/orchestergo/runtime"
 )
 
@@ -180,7 +178,7 @@ func (t *Tasks) noteContainer(assignment *record.Assignment, container *runtime.
 		assignment.ReusedContainer = container.ID // an earlier attempt created the container
 	}
 
-	t.noteDataChange(assignment, container)
+	t.noteDataUse(assignment, container)
 	assignment.OpenPorts = assignment.OpenPortsOf(t.index.Job(assignment.Key.Job), container)
 	assignment.OffNetwork = container.OnDefaultBridge
 	assignment.AnonymousVolumes = assignment.AnonymousVolumesOf(container)
@@ -192,27 +190,6 @@ func (t *Tasks) noteContainer(assignment *record.Assignment, container *runtime.
 	if container.State == runtime.Exited {
 		code := container.ExitCode
 		assignment.ExitCode = &code
-	}
-}
-
-// noteDataChange sets DataChangedBy at the first start of an attempt. It has to run before the container's anonymous volumes are recorded,
-// because it tells inherited ones from new ones.
-func (t *Tasks) noteDataChange(assignment *record.Assignment, container *runtime.Container) {
-	job := t.index.Job(assignment.Key.Job)
-	isFirstStart := assignment.StartedAt.IsZero() && !container.StartedAt.IsZero()
-	if !isFirstStart || job == nil || assignment.Hash != job.Hash {
-		return
-	}
-
-	var inherited []string
-	for _, mount := range container.Anonymous {
-		volume, isRecorded := t.index.Anonymous[assignment.Key.PinKey()].VolumeAt(mount.Path)
-		if isRecorded && !volume.Unmounted || slices.Contains(assignment.AnonymousPaths(), mount.Path) {
-			inherited = append(inherited, mount.Path)
-		}
-	}
-	if world.MayConvertData(job, assignment.Key.Slot, container.Declared, inherited) {
-		assignment.DataChangedBy = job.Version()
 	}
 }
 

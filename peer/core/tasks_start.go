@@ -76,6 +76,11 @@ func (f *taskFlow) launch(spec *runtime.Spec) {
 	}
 
 	if len(postStartHooks) > 0 {
+		// The program runs already, and may change its data although a hook fails.
+		f.tasks.table.updateSlot(f.start.Key, f.start.Epoch, f.Now, func(assignment *record.Assignment) {
+			f.tasks.noteDataUse(assignment, container)
+		})
+
 		if err := f.postStart(action.Container{Driver: driver, Container: *container}, postStartHooks); err != nil {
 			f.reportStartError(err, container)
 			return

@@ -2,6 +2,8 @@ package loop
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -9,6 +11,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core"
 	"github.com/exitae337/orchestergo/peer/core/effect"
 	"github.com/exitae337/orchestergo/peer/core/flow"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/rpc"
 	"github.com/exitae337/orchestergo/runtime"
 	"github.com/exitae337/orchestergo/runtime/util/timing"
@@ -87,6 +90,8 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 		return w.unseal(e)
 	case *effect.FindWriters:
 		return w.findWriters(ctx, e)
+	case *effect.FindChange:
+		return w.findChange(ctx, e)
 	case *effect.Run:
 		return w.run(ctx, e)
 	case effect.RunHooks:
@@ -213,6 +218,27 @@ func (w *worker) findWriters(ctx context.Context, e *effect.FindWriters) (err er
 		e.Writers, err = driver.ForeignWriters(ctx, e.Mounts)
 	}
 	return err
+}
+
+// findChange stores the first changed file of the effect's mounts in it.
+func (w *worker) findChange(ctx context.Context, e *effect.FindChange) (err error) {
+	driver, ok := w.state.Drivers[e.Driver].(runtime.ChangeFinder)
+	if !ok {
+		return fmt.Errorf("the driver %s cannot read the files of tasks", e.Driver)
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, record.DataCheckLimit)
+	defer cancel()
+	for _, mount := range e.Mounts {
+		e.File, err = driver.FindChange(ctx, mount, e.Since)
+		if errors.Is(err, context.DeadlineExceeded) {
+			return fmt.Errorf("searching %s took too long", mount.Target)
+		}
+		if e.File != "" || err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // run starts a task: it fetches the images, attaches the volumes, and starts the container. The new container is stored in the effect.

@@ -41,6 +41,7 @@ type VolumeEngine struct {
 
 	taskVolumes map[string]runtime.TaskVolume // by name; entries outlast their volumes, which SetKnown can bring back
 	foreign     map[string]ForeignContainer   // by name
+	listings    []listing                     // in the order of the starts
 	allow       []string                      // the --allow of the last agent
 }
 

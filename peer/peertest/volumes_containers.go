@@ -103,6 +103,7 @@ func (e *VolumeEngine) Start(ctx context.Context, spec runtime.Spec,
 	e.mu.Lock()
 	e.mounts[c.ID] = sources
 	e.mu.Unlock()
+	e.listMounts(mounts)
 	if e.Started != nil {
 		e.Started(c.ID, spec, mounts)
 	}

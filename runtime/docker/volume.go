@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -87,7 +88,7 @@ func (d *Driver) MakeVolume(ctx context.Context, v api.Volume, made int64) (out 
 		}
 		permitted = d.mayUse(has)
 		if dir, lacks := lacksDirectory(ctx, conn, has); err == nil && lacks && permitted {
-			err = os.MkdirAll(dir, 0o755) // Docker does not make it
+			err = makeVolumeDir(dir) // Docker does not make it
 		}
 		return err
 	})
@@ -97,6 +98,15 @@ func (d *Driver) MakeVolume(ctx context.Context, v api.Volume, made int64) (out 
 			" to the node's --allow or ORCH_ALLOW")
 	}
 	return out, err
+}
+
+// makeVolumeDir creates the directory of a volume. Missing parents are private, because those on the volume's last node may have been what
+// protected its data. Docker mounts the directory as root, so tasks do not need them.
+func makeVolumeDir(dir string) error {
+	if err := os.MkdirAll(filepath.Dir(dir), 0o700); err != nil {
+		return err
+	}
+	return os.MkdirAll(dir, 0o755)
 }
 
 // mayUse reports whether tasks may mount a volume. One that orch has not made can have data of

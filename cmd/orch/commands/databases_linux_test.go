@@ -3,6 +3,8 @@ package commands_test
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -23,22 +25,41 @@ const (
 	withCopies = "x-orch-copies: 1, x-orch-copy-every: 10s, x-orch-failover-after: 1m"
 )
 
-// withDatabases runs a test in which the images postgres, mongo and redis have their usual VOLUMEs. An image with the tag "crash" exits
-// after two seconds, and so does a task with the variable CRASH. The tag "broken" never starts.
+// withDatabases runs a test in which the images postgres, mongo and redis have their usual VOLUMEs. So do queue, at /d, and site,
+// at /tmp. An image with the tag "crash" exits after two seconds, and so does a task with the variable CRASH. The tag "convert" first
+// writes the file "new" to each mount, and "eager" does that and keeps running. The tag "broken" never starts.
 func withDatabases(t *testing.T, test func(*testing.T, anonymousRig)) {
-	declared := map[string][]string{"postgres": {pgData}, "mongo": {"/data/configdb", "/data/db"}, "redis": {"/data"}}
+	declared := map[string][]string{
+		"postgres": {pgData}, "mongo": {"/data/configdb", "/data/db"}, "redis": {"/data"}, "queue": {"/d"}, "site": {"/tmp"},
+	}
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.Play(func(spec runtime.Spec) fake.Behaviour {
 			name, tag, _ := strings.Cut(spec.Image, ":")
-			crashes := tag == "crash" || spec.Env["CRASH"] != ""
+			crashes := tag == "crash" || tag == "convert" || spec.Env["CRASH"] != ""
 			b := fake.Behaviour{AnonymousPaths: declared[name], Ends: crashes, RunFor: 2 * time.Second, ExitCode: 1}
 			if tag == "broken" {
 				b.StartErr = errors.New("no such program")
 			}
 			return b
 		})
+		for _, n := range r.Nodes {
+			n.Volumes.Started = convertMounts
+		}
 		test(t, anonymousRig{r})
 	})
+}
+
+// convertMounts writes a file to each writable mount of a container with the tag "convert" or "eager".
+func convertMounts(_ string, spec runtime.Spec, mounts []peertest.Mount) {
+	if !strings.HasSuffix(spec.Image, ":convert") && !strings.HasSuffix(spec.Image, ":eager") {
+		return
+	}
+	for _, mount := range mounts {
+		if !mount.ReadOnly {
+			_ = os.MkdirAll(mount.Dir, 0o755) // the test fails if the file is missing
+			_ = os.WriteFile(filepath.Join(mount.Dir, "new"), nil, 0o600)
+		}
+	}
 }
 
 // deployDatabase runs shop-db on n0, with the volume app declared. Only n1 can replace it.
@@ -79,7 +100,7 @@ func TestAnonymousDatabaseWaitsForItsNode(t *testing.T) {
 				r.writeAt("shop-db.0", pgData)
 
 				r.Crash(r.Nodes[0])
-				r.wantWaits("node n0 has the task's database", "orch move shop-db.0 NODE --without-data")
+				r.wantWaits("node n0 has the task's data", "orch move shop-db.0 NODE --without-data")
 				r.run("move shop-db.0 n1").Want(t, exit.Refused, "--without-data")
 				r.Nodes[0].Start()
 				r.awaitTask("shop-db", 0)
@@ -157,10 +178,14 @@ func TestOtherAnonymousVolumesHeal(t *testing.T) {
 func TestRollbackAfterANewImageHasRun(t *testing.T) {
 	const paused = "paused instead of rolled back"
 	for name, tt := range map[string]struct{ run, update, want string }{
-		"database":         {"-v app:" + pgData + " postgres:17", "--image postgres:crash", paused},
-		"anonymous volume": {"redis:7", "--image redis:crash", paused},
-		"declared volume":  {"-v app:/data redis:7", "--image redis:crash", paused},
-		"new VOLUME":       {"app:1", "--image redis:crash", "Rolled back"},
+		"database":         {"-v app:" + pgData + " postgres:17", "--image postgres:convert", paused},
+		"anonymous volume": {"redis:7", "--image redis:convert", paused},
+		"no write":         {"-v app:/data redis:7", "--image redis:crash", "Rolled back"},
+		"new VOLUME":       {"app:1", "--image redis:convert", "Rolled back"},
+		"new volume":       {"app:1", "--image app:convert -v app:/data", "Rolled back"},
+		"by name":          {"-v app:/data app:1", "--image app:convert --update-failure-action rollback", "Rolled back"},
+		"several replicas": {"-v app:/data --replicas 3 app:1", "--image app:crash --max-parallel 3", "Rolled back"},
+		"added replicas":   {"-v app:/data app:1", "--image app:crash --replicas 3", "Rolled back"},
 		"never started":    {"-v app:/data redis:7", "--image redis:broken", "Rolled back"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -194,9 +219,9 @@ func TestAtomicDeployLeavesAPausedDatabase(t *testing.T) {
 			return "deploy --atomic -f " + clitest.Save(t, "name: shop"+fmt.Sprintf(file, db, web))
 		}
 		r.must(deploy("17", "1"))
-		r.run(deploy("crash", "2")).Want(t, exit.Failed, "paused instead of rolled back", "db is not rolled back")
+		r.run(deploy("convert", "2")).Want(t, exit.Failed, "paused instead of rolled back", "db is not rolled back")
 
-		for name, want := range map[string]string{"shop-db": "postgres:crash", "shop-web": "web:1"} {
+		for name, want := range map[string]string{"shop-db": "postgres:convert", "shop-web": "web:1"} {
 			job, err := r.Nodes[2].Agent.Job(t.Context(), name)
 			testkit.Must(t, err)
 			if job.Image != want {

@@ -176,7 +176,7 @@ func TestDrainTakesTheVolumeOfAStoppedTask(t *testing.T) {
 
 func TestDrainWarnsOfAnonymousVolumesThatCannotMove(t *testing.T) {
 	withAnonymous(t, func(t *testing.T, r anonymousRig) {
-		r.must("run --name db pg")
+		r.must("run --name db --autoscale max=2,cpu=1 pg") // a single task would stay with its data
 		node := r.writeAt("db.0", "/pg/data")
 		_, volume := r.mounted("db.0", "/pg/data")
 		r.Nodes[node].Volumes.Outsiders.Store(volume, "debugger")
@@ -194,7 +194,7 @@ func TestDrainWarnsOfAnonymousVolumesThatCannotMove(t *testing.T) {
 func TestTaskWithAnAnonymousVolumeHealsElsewhere(t *testing.T) {
 	withAnonymous(t, func(t *testing.T, r anonymousRig) {
 		r.must("node cordon n2")
-		r.must(composeIn(t, "\nservices: {web: {image: web, volumes: [/app/node_modules]}}") + "up -d")
+		r.must(composeIn(t, "\nservices: {web: {"+mayScale+"image: web, volumes: [/app/node_modules]}}") + "up -d")
 		node, _ := r.mounted("shop-web.0", "/app/node_modules")
 
 		const fate = "the task starts without its data in /app/node_modules"

@@ -39,8 +39,12 @@ func (r anonymousRig) wantNothingLeft() {
 	}
 }
 
+// mayScale is a key that makes a service's only task continue without its anonymous volumes, as one of several would.
+const mayScale = "x-orch-autoscale: {max: 2, cpu: 1}, "
+
 // deployOnFirst runs shop-db on n0. Only n1 can replace it.
 func (r anonymousRig) deployOnFirst(service string) {
+	service = strings.Replace(service, "{", "{"+mayScale, 1)
 	r.must("node cordon n1 n2")
 	r.must(composeIn(r.T, "\nservices: {db: "+service+"}") + "up -d")
 	r.must("node resume n1")

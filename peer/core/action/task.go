@@ -60,6 +60,16 @@ type CheckWriters struct {
 
 func (a CheckWriters) String() string { return "check the other writers of " + a.Key.String() }
 
+// CheckData runs the [record.DataCheck] of an attempt that has ended.
+type CheckData struct {
+	Key   record.SlotKey
+	Epoch uint64
+	// OldRuns says that the previous version has never stopped, and still runs on the data. A rollback then starts nothing on it.
+	OldRuns bool
+}
+
+func (a CheckData) String() string { return "check the data of " + a.Key.String() }
+
 // Report writes the observed state of a local task to its assignment. The fields after Kind are ignored if they are zero.
 type Report struct {
 	Key       record.SlotKey

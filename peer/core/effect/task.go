@@ -41,6 +41,15 @@ type FindWriters struct {
 	Writers []runtime.ForeignWriter
 }
 
+// FindChange searches mounts for a file that was created, written or deleted since a time. It fails after [record.DataCheckLimit].
+type FindChange struct {
+	Driver string
+	Mounts []api.Volume
+	Since  time.Time
+
+	File string // its container path, or "" if nothing has changed
+}
+
 // Run starts a container, with the lease that [volumes.Planner.FirstLease] returns at that instant. Missing images are pulled
 // first.
 type Run struct {

@@ -115,6 +115,9 @@ func isPlacementBlocked(w *world.World, job *record.Job, key record.SlotKey) boo
 	if w.AbsentHolders(job, key) != nil {
 		return true // the nodes with the task's data are unavailable
 	}
+	if w.AwaitsDataVerdict(job, w.AssignmentOf(key)) {
+		return true // a rollback may follow
+	}
 	if w.WhySlotStale(job, key) != nil {
 		return true // this node's view may be out of date
 	}

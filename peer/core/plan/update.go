@@ -17,7 +17,7 @@ const failuresToStart = 2
 // back when more new tasks have failed than it tolerates, unless its data rules that out.
 func planRollback(w *world.World, job *record.Job, slots tally) *action.RollBack {
 	withinTolerance := len(slots.failedUpdates) <= job.Spec.MayFail(slots.desired)
-	if withinTolerance || !job.MayRollBack() || w.IsRollbackBlocked(job) {
+	if withinTolerance || !job.MayRollBack() || w.DataVerdict(job).State != world.DataUnchanged {
 		return nil
 	}
 

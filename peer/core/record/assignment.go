@@ -112,9 +112,10 @@ type Assignment struct {
 	// ReplacedHash is the task's own hash if the task was stopped so that the next attempt can start, and during a move. See
 	// [Assignment.OnRebalanceTrial].
 	ReplacedHash string `json:"replaces,omitempty"`
-	// DataChangedBy is the last version of the job whose new image has run on data that the previous image may be unable to read, or 0.
-	// Later attempts inherit it.
-	DataChangedBy uint64 `json:"data_changed_by,omitempty"`
+	// DataChangedBy is the last version of the job whose new image has run on data of the previous one, or 0. It is cleared if DataCheck finds
+	// the data unchanged. Later attempts inherit both.
+	DataChangedBy uint64    `json:"data_changed_by,omitempty"`
+	DataCheck     DataCheck `json:"data_check,omitzero"`
 	// RequiredPorts lists the published TCP ports on which the old instance accepts connections, such as "80 443". This attempt is not
 	// good until it listens on them too, and the field is cleared then.
 	RequiredPorts string `json:"answered,omitempty"`
@@ -344,7 +345,7 @@ func (a *Assignment) Preempted() bool { return a.ReasonKind == reason.KindPreemp
 //
 // Tasks of a job with on_partition "freeze" are never stuck, because they may be running without other nodes knowing.
 func (a *Assignment) Stuck(spec api.Job, unchangedFor time.Duration) bool {
-	if spec.Frozen() || a.awaitsResource() {
+	if spec.Frozen() || a.AwaitsResource() {
 		return false
 	}
 
@@ -365,8 +366,8 @@ func (a *Assignment) Stuck(spec api.Job, unchangedFor time.Duration) bool {
 	return notRunningYet && unchangedFor > timeout
 }
 
-// awaitsResource reports whether the attempt's start is waiting for a disk, a quorum, a network, capacity or its data.
-func (a *Assignment) awaitsResource() bool {
+// AwaitsResource reports whether the attempt's start is waiting for a disk, a quorum, a network, capacity or its data.
+func (a *Assignment) AwaitsResource() bool {
 	return a.AwaitsDisk() || a.AwaitsQuorum() || a.AwaitsNetwork() || a.AwaitsPreemption() || a.AwaitsWriter()
 }
 

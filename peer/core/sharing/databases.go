@@ -85,6 +85,17 @@ func DatabasePath(spec api.Job, anonymous []string) string {
 	return files.Mount.Target
 }
 
+// IsDatabase reports whether the job runs a well-known database server, wherever that keeps its files.
+func IsDatabase(spec api.Job) bool {
+	var usual []string
+	for _, s := range servers {
+		if slices.Contains(s.images, imageName(spec.Image)) {
+			usual = s.dirs
+		}
+	}
+	return DatabasePath(spec, usual) != ""
+}
+
 // serverFiles returns the data files of whichever well-known server the job runs.
 func serverFiles(spec api.Job) (DataFiles, bool) {
 	for _, s := range servers {

@@ -34,9 +34,6 @@ type Overlap struct {
 	Database string // the volume or directory in which both run a database server on the same files, or ""
 }
 
-// logDir holds no database, and separate instances of a program often share it.
-const logDir = "/var/log"
-
 // Classify compares what two jobs write to. To compare single tasks, pass the results of [Task].
 func Classify(a, b api.Job) Overlap {
 	data := a.BothWrite(b)
@@ -55,7 +52,7 @@ func Classify(a, b api.Job) Overlap {
 
 			// The smallest match names the data, so that both jobs arrive at the same name.
 			name := min(mount.Source, other.Source)
-			sameProgram := overlap.SameImage && sameCommand && mount.Target == other.Target && !isWithin(mount.Target, logDir)
+			sameProgram := overlap.SameImage && sameCommand && mount.Target == other.Target && !isWithin(mount.Target, runtime.LogDir)
 			if sameProgram && (!overlap.SameProgram || name < overlap.Data) {
 				overlap.Data = name
 				overlap.SameProgram = true
@@ -94,7 +91,7 @@ func Written(spec api.Job) (mounts []api.Volume) {
 
 // IsWritten reports whether the job writes persistent data to one of its mounts.
 func IsWritten(spec api.Job, mount api.Volume) bool {
-	return api.Job{Volumes: []api.Volume{mount}, Scratch: spec.Scratch}.Writes()
+	return !spec.IsAnonymous(mount) && api.Job{Volumes: []api.Volume{mount}, Scratch: spec.UserScratch()}.Writes()
 }
 
 func isSameSource(a, b api.Volume) bool { return a.Source == b.Source || rootOf(a) == rootOf(b) }

@@ -40,7 +40,8 @@ func strandedAfterStart(w *world.World, old, next *record.AnonymousSet, task *re
 
 	for _, volume := range old.Volumes {
 		replaced := changedNode && wasReplaced(volume, old, next)
-		if !replaced && !isDroppedByImage(volume, old, next, spec) {
+		isLost := replaced || isDroppedByImage(volume, old, next, spec)
+		if !isLost || spec.IsDisposable(volume.Storage()) {
 			continue
 		}
 
@@ -92,7 +93,8 @@ func (p *Planner) FindMissingAnonymous(f *flow.Flow, job *record.Job, key record
 	find := &effect.FindVolumes{Driver: job.Spec.Driver, Names: named}
 	for _, volume := range set.Volumes {
 		// The driver also reports a volume as lost if Docker has named it, and the node does not allow host mounts.
-		if volume.Named || runtime.IsTaskVolumeName(volume.Name, key.Job, key.Slot) {
+		isOwn := volume.Named || runtime.IsTaskVolumeName(volume.Name, key.Job, key.Slot)
+		if isOwn && !job.Spec.IsDisposable(volume.Storage()) {
 			find.Names = append(find.Names, volume.Name)
 		}
 	}
@@ -181,7 +183,8 @@ func (p *Planner) recordLosingInstance(container action.Container, now time.Time
 	}
 
 	lost := &record.AnonymousSet{Node: p.self, Engine: p.engine, Incarnation: key.Incarnation}
-	lost.Volumes = p.mountedBy(&container.Container, &job.Spec)
+	isDisposable := func(volume record.AnonymousVolume) bool { return job.Spec.IsDisposable(volume.Storage()) }
+	lost.Volumes = slices.DeleteFunc(p.mountedBy(&container.Container, &job.Spec), isDisposable)
 	added := newlyStranded(lost, set, now)
 
 	// A full list stays as it is, because two nodes could otherwise evict each other's entries forever.

@@ -199,7 +199,7 @@ func (p *Planner) noteTransferError(move action.Migrate, state *migration, err e
 // The failure is permanent if this agent has no access to the files of volumes.
 func (p *Planner) mayAbandon(w *world.World, move action.Migrate, key record.SlotKey, set *record.AnonymousSet, permanent bool) bool {
 	job := p.jobOf(key)
-	if userChoseTarget(move) || w.AnonymousDatabase(job, key) != nil {
+	if userChoseTarget(move) || w.AnonymousData(job, key) != nil {
 		return false
 	}
 	if w.Node(p.self).IsEvacuating() {

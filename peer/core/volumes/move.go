@@ -64,7 +64,7 @@ func (p *Planner) MoveToCopy(key record.SlotKey, target api.Node, promoted Promo
 		return records, err
 	}
 
-	if set := p.recordWithoutDatabase(w, key, target.ID); set != nil {
+	if set := p.recordWithoutAnonymous(w, key, target.ID); set != nil {
 		encoded, err := set.Record(now)
 		if err != nil {
 			return nil, err

@@ -48,7 +48,7 @@ func TestMoveWithoutAnonymousDatabase(t *testing.T) {
 			AssignmentOf:    func(record.SlotKey) *record.Assignment { return nil },
 			AnonymousRecord: func(record.PinKey) *record.AnonymousSet { return set },
 		}
-		got := p.recordWithoutDatabase(w, job.Slot(0), tt.target)
+		got := p.recordWithoutAnonymous(w, job.Slot(0), tt.target)
 		if got == nil {
 			if tt.wantNode != "" {
 				t.Errorf("%s: got no record, want one for node %s", name, tt.wantNode)

@@ -81,8 +81,9 @@ func (w Write) leftAnonymous() (warnings []api.Warning) {
 		}
 
 		for _, volume := range set.Volumes {
-			if volume.Name == "" {
-				continue // it has not been created yet
+			isCreated := volume.Name != ""
+			if !isCreated || w.Old.Spec.IsDisposable(volume.Storage()) {
+				continue
 			}
 			detail := reason.New(reason.PlanAnonymousLeft, key, volume.Path, volume.Name, view.NameOf(set.Node))
 			hint := reason.New(reason.PlanAnonymousHint, volume.Name, volume.Path)

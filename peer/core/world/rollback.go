@@ -2,56 +2,42 @@ package world
 
 import (
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/reason"
 	"github.com/exitae337/orchestergo/peer/core/record"
-	"github.com/exitae337/orchestergo/peer/core/sharing"
 )
 
-// A new image may convert its data for good. An automatic rollback therefore does not start the previous image on data on which the new
-// one has run, if that data is a known database server's or the image declares it as a VOLUME.
+// A new image may convert its data for good. An automatic rollback therefore starts the previous image only if the new one has written to
+// none of the data that both versions mount. Each task's node finds that out with a [record.DataCheck].
 
-// ChangesImage reports whether the job runs another image than its previous version. Two tags of one digest are the same image.
-func ChangesImage(job *record.Job) bool {
-	if job.Previous == nil || job.Spec.PinnedImage() == job.Previous.PinnedImage() {
-		return false
-	}
-	return job.Spec.Digest == "" || job.Spec.Digest != job.Previous.Digest
+// DataState says what is known about the writes of a job's new image. A job has the greatest state among its tasks.
+type DataState int
+
+// The states of data. Only the first allows an automatic rollback.
+const (
+	DataUnchanged DataState = iota // the new image has written nothing, or that does not matter
+	DataUndecided                  // the answer is due soon: a task is starting, restarting or being checked
+	DataInUse                      // a task keeps running on the data, so it cannot be checked
+	DataChanged                    // a file has changed, or that cannot be ruled out
+)
+
+// A DataVerdict is a [DataState] with its explanation. Why is nil for the first two states.
+type DataVerdict struct {
+	State DataState
+	Why   *reason.Reason
 }
 
-// MayConvertData reports whether a task of the job's current version runs a new image on such data of the previous version. Declared has
-// the VOLUME paths of the new image, and inherited has the paths of the anonymous volumes that the task got from its predecessor.
-func MayConvertData(job *record.Job, slot int, declared, inherited []string) bool {
-	if !ChangesImage(job) {
-		return false
+// DataVerdict says whether the job's data allows an automatic rollback. A stopped job gets the verdict of its last tasks.
+func (w *World) DataVerdict(job *record.Job) (verdict DataVerdict) {
+	if !job.RollbackDependsOnData() {
+		return verdict
 	}
-
-	current := sharing.Task(&job.Spec, slot)
-	previous := sharing.Task(job.Previous, slot)
-	database := sharing.DatabasePath(current, inherited)
-	belongsToImage := func(target string) bool {
-		isBelow := func(dir string) bool { return strings.HasPrefix(target+"/", dir+"/") }
-		return target == database || slices.ContainsFunc(declared, isBelow)
-	}
-
-	for _, target := range inherited {
-		if belongsToImage(target) && previous.Keeps(api.Storage{Path: target, Declared: true}) {
-			return true
-		}
-	}
-	for _, mount := range sharing.Written(current) {
-		if belongsToImage(mount.Target) && previous.BothWrite(api.Job{Volumes: []api.Volume{mount}}) != "" {
-			return true
-		}
-	}
-	return false
-}
-
-// IsRollbackBlocked reports whether the job's data rules out an automatic rollback. It never does if the job asks for rollbacks by name.
-func (w *World) IsRollbackBlocked(job *record.Job) bool {
-	if !ChangesImage(job) || job.Spec.Update.FailureAction == api.FailureRollback {
-		return false
+	if job.Stopped {
+		started := *job
+		started.Stopped = false
+		job = &started
 	}
 
 	// A rollback also replaces the tasks whose update has succeeded, so every slot counts.
@@ -60,15 +46,57 @@ func (w *World) IsRollbackBlocked(job *record.Job) bool {
 		if task == nil {
 			continue
 		}
-		if task.DataChangedBy > job.Previous.Generation {
-			return true
-		}
-
-		// An update that began under 0.9.0 has stored no DataChangedBy, but the job alone reveals a database.
-		hasRun := task.Hash == job.Hash && !task.StartedAt.IsZero()
-		if hasRun && MayConvertData(job, slot, nil, task.AnonymousPaths()) {
-			return true
+		if own := w.dataVerdictOf(job, task); own.State > verdict.State {
+			verdict = own
 		}
 	}
-	return false
+	return verdict
+}
+
+// dataVerdictOf is [World.DataVerdict] for one task.
+func (w *World) dataVerdictOf(job *record.Job, task *record.Assignment) DataVerdict {
+	if !task.MayHaveChangedData(job) {
+		if w.isAboutToUseData(job, task) {
+			return DataVerdict{State: DataUndecided}
+		}
+		return DataVerdict{}
+	}
+
+	check := task.DataCheck
+	switch {
+	case check.File != "":
+		return DataVerdict{DataChanged, reason.New("the data of %s has changed under the new image, as at %q", task.Key, check.File)}
+	case check.Error != "":
+		return DataVerdict{DataChanged, reason.New("the data of %s could not be checked for changes (%s)", task.Key, check.Error)}
+	case !check.IsDue() || !w.Node(task.Owner()).Up() || w.isCheckOverdue(job, task):
+		return DataVerdict{DataChanged, reason.New("the new image has run on the data of %s, which cannot be checked for changes", task.Key)}
+	case task.AwaitsResource() || w.keepsRunning(job, task):
+		return DataVerdict{DataInUse, reason.New("%s uses its data with the new image", task.Key)}
+	}
+	return DataVerdict{State: DataUndecided}
+}
+
+// keepsRunning reports whether the task has run for its monitoring period, and is not in a series of crashes that will fail its update.
+func (w *World) keepsRunning(job *record.Job, task *record.Assignment) bool {
+	isCrashing := task.ReplacedHash != "" && !task.Crashes.Last.IsZero()
+	return task.State == api.Running && !isCrashing && w.Now.Sub(task.StartedAt) >= job.Spec.Monitor()
+}
+
+// isAboutToUseData reports whether the task may start the new image on old data before a rollback reaches its node.
+func (w *World) isAboutToUseData(job *record.Job, task *record.Assignment) bool {
+	isStarting := task.Hash == job.Hash && task.State.Live() && task.StartedAt.IsZero() && !task.AwaitsResource()
+	return isStarting && w.Node(task.Owner()).Up() && slices.ContainsFunc(w.Storage(job, task.Key), job.Spec.IsData)
+}
+
+// isCheckOverdue reports whether the node of an ended attempt has had ample time to stop its container and check its data.
+func (w *World) isCheckOverdue(job *record.Job, task *record.Assignment) bool {
+	limit := 2 * (record.DataCheckLimit + time.Duration(job.Spec.StopTimeout))
+	return task.State.Final() && w.Now.Sub(w.SlotChangedAt(task.Key)) > limit
+}
+
+// AwaitsDataVerdict reports whether the attempt, which may be nil, is a failed update that must not be repeated yet. The next attempt would
+// use the data again before the check has decided about a rollback.
+func (w *World) AwaitsDataVerdict(job *record.Job, task *record.Assignment) bool {
+	isFailedUpdate := task != nil && task.State == api.Failed && task.Hash == job.Hash && task.ReplacedHash != ""
+	return isFailedUpdate && job.MayRollBack() && w.DataVerdict(job).State == DataUndecided
 }

@@ -10,97 +10,85 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-// updatedJob returns version 5 of a job with two tasks, whose version 4 had tag 1 of the image and the same mount.
-func updatedJob(image, target string) *record.Job {
+// updatedJob returns version 5 of a job with two tasks, whose version 4 had another tag of the image and the same volume.
+func updatedJob() *record.Job {
 	job := nodetest.Job("db", 2)
 	job.Stamp.Minor = 4
 	job.Spec.Command = nil
-	job.Spec.Image = image + ":1"
-	if target != "" {
-		job.Spec.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: target}}
-	}
+	job.Spec.Image = "app:1"
+	job.Spec.Volumes = []api.Volume{{Type: "volume", Source: "data", Target: "/data"}}
 	job.Previous = job.PublicSpec()
 
 	job.Stamp.Minor = 5
-	job.Spec.Image = image + ":2"
+	job.Spec.Image = "app:2"
 	job.Hash = job.Spec.TemplateHash(0)
 	return job
 }
 
-func TestMayConvertData(t *testing.T) {
-	data := []string{"/data"}
+func TestDataVerdict(t *testing.T) {
+	now := time.Unix(1000, 0)
+	due := record.DataCheck{Since: now.Add(-time.Minute), Paths: "/data"}
+	written := record.Assignment{State: api.Failed, DataChangedBy: 5, DataCheck: record.DataCheck{File: "/data/db"}}
+	checking := record.Assignment{State: api.Failed, DataChangedBy: 5, DataCheck: due}
+	running := func(since time.Duration) record.Assignment {
+		return record.Assignment{State: api.Running, StartedAt: now.Add(-since), DataChangedBy: 5, DataCheck: due}
+	}
+	crashing := running(time.Minute)
+	crashing.ReplacedHash = "old"
+	crashing.Crashes.Last = now.Add(-time.Minute)
+
 	for name, tt := range map[string]struct {
-		image, target       string
-		declared, inherited []string
-		change              func(*record.Job)
-		want                bool
+		task     record.Assignment
+		change   func(*record.Job)
+		nodeDown bool
+		waited   time.Duration
+		want     world.DataState
 	}{
-		"a database":                    {image: "mysql", target: "/var/lib/mysql", want: true},
-		"an anonymous database":         {image: "mysql", inherited: []string{"/var/lib/mysql"}, want: true},
-		"the backups of a database":     {image: "mysql", target: "/backups"},
-		"a volume at a VOLUME":          {image: "app", target: "/data", declared: data, want: true},
-		"a volume below a VOLUME":       {image: "app", target: "/data/db", declared: data, want: true},
-		"an inherited VOLUME":           {image: "app", declared: data, inherited: data, want: true},
-		"a new VOLUME":                  {image: "app", declared: data},
-		"uploads":                       {image: "app", target: "/database", declared: data},
-		"an anonymous volume of a file": {image: "app", inherited: data},
-		"scratch": {
-			image: "app", target: "/data", declared: data, change: func(j *record.Job) { j.Spec.Scratch = data },
+		"nothing has changed":       {task: record.Assignment{State: api.Failed}},
+		"an earlier update has run": {task: record.Assignment{State: api.Failed, DataChangedBy: 4}},
+		"a file has changed":        {task: written, want: world.DataChanged},
+		"the check has failed": {
+			task: record.Assignment{State: api.Failed, DataChangedBy: 5, DataCheck: record.DataCheck{Error: "no"}}, want: world.DataChanged,
 		},
-		"read-only": {
-			image: "app", target: "/data", declared: data, change: func(j *record.Job) { j.Spec.Volumes[0].ReadOnly = true },
-		},
-		"a new volume": {
-			image: "mysql", target: "/var/lib/mysql", change: func(j *record.Job) { j.Spec.Volumes[0].Source = "new" },
-		},
-		"the same image": {
-			image: "mysql", target: "/var/lib/mysql", change: func(j *record.Job) { j.Spec.Image = j.Previous.Image },
-		},
-		"another tag of one digest": {
-			image: "mysql", target: "/var/lib/mysql", change: func(j *record.Job) { j.Spec.Digest, j.Previous.Digest = "a", "a" },
-		},
+		"no check is possible":    {task: record.Assignment{State: api.Failed, DataChangedBy: 5}, want: world.DataChanged},
+		"the check is due":        {task: checking, want: world.DataUndecided},
+		"the check is overdue":    {task: checking, waited: time.Hour, want: world.DataChanged},
+		"the node is down":        {task: checking, nodeDown: true, want: world.DataChanged},
+		"a task is about to run":  {task: record.Assignment{State: api.Accepted}, want: world.DataUndecided},
+		"a task has just started": {task: running(time.Second), want: world.DataUndecided},
+		"a task keeps crashing":   {task: crashing, want: world.DataUndecided},
+		"a task keeps running":    {task: running(time.Minute), want: world.DataInUse},
+
+		"the job is stopped":          {task: written, change: func(j *record.Job) { j.Stopped = true }, want: world.DataChanged},
+		"the job asks for a rollback": {task: written, change: func(j *record.Job) { j.Spec.Update.FailureAction = api.FailureRollback }},
+		"the same image":              {task: written, change: func(j *record.Job) { j.Spec.Image = j.Previous.Image }},
+		"another tag of one digest":   {task: written, change: func(j *record.Job) { j.Spec.Digest, j.Previous.Digest = "a", "a" }},
 		"another digest of one tag": {
-			image: "mysql", target: "/var/lib/mysql", want: true,
+			task: written, want: world.DataChanged,
 			change: func(j *record.Job) { j.Spec.Image, j.Spec.Digest, j.Previous.Digest = j.Previous.Image, "b", "a" },
 		},
 	} {
-		job := updatedJob(tt.image, tt.target)
+		job := updatedJob()
 		if tt.change != nil {
 			tt.change(job)
 		}
-		if got := world.MayConvertData(job, 0, tt.declared, tt.inherited); got != tt.want {
-			t.Errorf("%s: got %t, want %t", name, got, tt.want)
-		}
-	}
-}
-
-func TestIsRollbackBlocked(t *testing.T) {
-	for name, tt := range map[string]struct {
-		action    string
-		changedBy uint64
-		started   bool
-		want      bool
-	}{
-		"the image has run":              {changedBy: 5, want: true},
-		"it has never started":           {},
-		"an earlier update has run":      {changedBy: 4},
-		"it has run on an older node":    {started: true, want: true},
-		"the job asks for a rollback":    {action: api.FailureRollback, changedBy: 5},
-		"the job asks for anything else": {action: api.FailureContinue, changedBy: 5, want: true},
-	} {
-		job := updatedJob("mysql", "/var/lib/mysql")
-		job.Spec.Update.FailureAction = tt.action
 
 		// Only the second slot has a task.
-		task := &record.Assignment{Key: job.Slot(1), Hash: job.Hash, DataChangedBy: tt.changedBy}
-		if tt.started {
-			task.StartedAt = time.Unix(1, 0)
-		}
+		task := &tt.task
+		task.Key = job.Slot(1)
+		task.Hash = job.Hash
+		task.Stamp.Mid = "a"
 		tasks := map[record.SlotKey]*record.Assignment{task.Key: task}
-		w := &world.World{AssignmentOf: func(key record.SlotKey) *record.Assignment { return tasks[key] }}
+		w := &world.World{
+			Now:           now,
+			Nodes:         map[api.NodeID]*world.Node{"a": {ID: "a", Member: true, Alive: !tt.nodeDown}},
+			AssignmentOf:  func(key record.SlotKey) *record.Assignment { return tasks[key] },
+			SlotChangedAt: func(record.SlotKey) time.Time { return now.Add(-tt.waited) },
+		}
 
-		if got := w.IsRollbackBlocked(job); got != tt.want {
-			t.Errorf("%s: got %t, want %t", name, got, tt.want)
+		got := w.DataVerdict(job)
+		if got.State != tt.want || (got.Why != nil) != (tt.want >= world.DataInUse) {
+			t.Errorf("%s: got the state %d with the reason %q, want the state %d", name, got.State, got.Why, tt.want)
 		}
 	}
 }

@@ -33,8 +33,8 @@ func TestDockerTaskContinuesItsData(t *testing.T) {
 		forDiff(m, busybox)
 	}
 
-	// The image "state" has the VOLUME /w/state.
-	a.Must("orch node cordon a && orch run --pull never --stop-timeout 1s --name state state && orch node resume a")
+	// The image "state" has the VOLUME /w/state. Without autoscaling, its only task would wait for the node.
+	a.Must("orch node cordon a && orch run --pull never --stop-timeout 1s --name state --autoscale max=2,cpu=1 state && orch node resume a")
 	a.Must("orch exec state.0 visit original /w/state")
 	b.Must("kill -KILL $(cat /run/agent) && docker kill $(docker ps -q -f label=orch.job=state)")
 	ends(b, rig.EngineTime)

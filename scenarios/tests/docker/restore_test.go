@@ -47,7 +47,7 @@ func TestDockerRestore(t *testing.T) {
 		"orch volume create data --node a && orch volume create mail --node a && " +
 		"orch run -d --pull never --stop-timeout 1s --name db -v data:/data --copies 1 --copy-every 10s tiny:1" + counts + " && " +
 		"orch run -d --pull never --stop-timeout 1s --name mail -v mail:/data --copies 1 --copy-every 10s tiny:1" + counts + " && " +
-		run + "files -v /var/lib/files:/data tiny:1" + counts + " && " + run + "cache unnamed:1" + counts + " && " +
+		run + "files -v /var/lib/files:/data tiny:1" + counts + " && " + run + "cache --autoscale max=2,cpu=1 unnamed:1" + counts + " && " +
 		run + "tick --schedule '* * * * *' tiny:1 out tick")
 	a.Must("mkdir /var/lib/shop && cd /var/lib/shop && cat >compose.yaml <<'END'" + sharingFile + "END\norch deploy -d")
 	prints(a, ctx, "orch ps | grep -v ^tick", 7, " running ")
@@ -85,7 +85,7 @@ func TestDockerRestore(t *testing.T) {
 	refuses(a, ctx, t, "orch move db.0", "orch volume create data")
 	refuses(a, ctx, t, "orch move db.0 b", "orch volume create data")
 	refuses(a, ctx, t, "orch move files.0", "orch move files.0 NODE")
-	a.Shows(ctx, "orch logs --raw cache.0", `run \d`) // an anonymous volume alone holds no task back
+	a.Shows(ctx, "orch logs --raw cache.0", `run \d`) // an anonymous volume does not hold back a task that may be one of several
 	prints(a, ctx, "orch ps", 4, " pending ")
 
 	// A copy is listed with its history, and the volume itself is taken.

@@ -92,6 +92,8 @@ func (w *worker) do(e effect.Effect, done func(error)) {
 		w.askCoordinates(e, done)
 	case effect.AskRelease:
 		w.askRelease(e, done)
+	case *effect.FindChange:
+		w.whenUp(func() { done(nil) }) // volumes have no contents
 	case *effect.DryAuction:
 		w.dryAuction(e, done)
 	default:

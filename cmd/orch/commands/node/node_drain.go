@@ -39,7 +39,8 @@ If a volume moves to a node with a copy, the snapshots that only this copy has a
 disk has the space: see orch volume ls --deleted.
 
 Anonymous volumes, including each VOLUME of an image, are copied in the same way. If that is not
-possible, the task moves without them and a warning is printed.
+possible, a database or a service with one replica stays with its data. Any other task moves without
+them, and a warning is printed.
 
 Specify nodes by name, short ID or unique ID prefix. Use self for the connected node.`,
 		Example: `  orch node drain vps2

@@ -144,6 +144,9 @@ type (
 
 	// MigrationStopped means that a rollback has stopped a failed migration, which would have been retried.
 	MigrationStopped struct{ Job string }
+
+	// StoppedForDataCheck means that a failed atomic deploy has stopped a service, so that the nodes can check its data.
+	StoppedForDataCheck struct{ Job string }
 )
 
 // The events about steps, and the services that wait for them.
@@ -188,37 +191,38 @@ type (
 	ServiceUntouched struct{ Job string }
 )
 
-func (Notice) isEvent()             {}
-func (Summary) isEvent()            {}
-func (LockAwaited) isEvent()        {}
-func (LockTimedOut) isEvent()       {}
-func (PlanApplied) isEvent()        {}
-func (CanariesWaiting) isEvent()    {}
-func (AtomicDeployFailed) isEvent() {}
-func (RollbackStarted) isEvent()    {}
-func (RollbackSkipped) isEvent()    {}
-func (RolloutsStarted) isEvent()    {}
-func (RolloutsEnded) isEvent()      {}
-func (DependencyAwaited) isEvent()  {}
-func (RolloutSkipped) isEvent()     {}
-func (RecreateSkipped) isEvent()    {}
-func (ServiceExited) isEvent()      {}
-func (RequestsFailed) isEvent()     {}
-func (DomainsKept) isEvent()        {}
-func (OldWriterStopped) isEvent()   {}
-func (OldWriterKept) isEvent()      {}
-func (OrphansKept) isEvent()        {}
-func (OrphanRemoved) isEvent()      {}
-func (OrphanStopped) isEvent()      {}
-func (MigrationStopped) isEvent()   {}
-func (EarlierStepAwaited) isEvent() {}
-func (StepStarted) isEvent()        {}
-func (StepOutput) isEvent()         {}
-func (StepFailed) isEvent()         {}
-func (StepUnplaced) isEvent()       {}
-func (StepTimedOut) isEvent()       {}
-func (StepUnwatched) isEvent()      {}
-func (ServiceStopped) isEvent()     {}
-func (ServiceLeftStopped) isEvent() {}
-func (ServiceRestarted) isEvent()   {}
-func (ServiceUntouched) isEvent()   {}
+func (Notice) isEvent()              {}
+func (Summary) isEvent()             {}
+func (LockAwaited) isEvent()         {}
+func (LockTimedOut) isEvent()        {}
+func (PlanApplied) isEvent()         {}
+func (CanariesWaiting) isEvent()     {}
+func (AtomicDeployFailed) isEvent()  {}
+func (RollbackStarted) isEvent()     {}
+func (RollbackSkipped) isEvent()     {}
+func (RolloutsStarted) isEvent()     {}
+func (RolloutsEnded) isEvent()       {}
+func (DependencyAwaited) isEvent()   {}
+func (RolloutSkipped) isEvent()      {}
+func (RecreateSkipped) isEvent()     {}
+func (ServiceExited) isEvent()       {}
+func (RequestsFailed) isEvent()      {}
+func (DomainsKept) isEvent()         {}
+func (OldWriterStopped) isEvent()    {}
+func (OldWriterKept) isEvent()       {}
+func (OrphansKept) isEvent()         {}
+func (OrphanRemoved) isEvent()       {}
+func (OrphanStopped) isEvent()       {}
+func (MigrationStopped) isEvent()    {}
+func (StoppedForDataCheck) isEvent() {}
+func (EarlierStepAwaited) isEvent()  {}
+func (StepStarted) isEvent()         {}
+func (StepOutput) isEvent()          {}
+func (StepFailed) isEvent()          {}
+func (StepUnplaced) isEvent()        {}
+func (StepTimedOut) isEvent()        {}
+func (StepUnwatched) isEvent()       {}
+func (ServiceStopped) isEvent()      {}
+func (ServiceLeftStopped) isEvent()  {}
+func (ServiceRestarted) isEvent()    {}
+func (ServiceUntouched) isEvent()    {}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/peer/core/sharing"
 )
 
 // mountAt returns the job's mount at the given container path, or the zero value if there is none.
@@ -33,7 +34,7 @@ func isStorage(mount api.Volume) bool { return isMounted(mount) && !mount.OfImag
 
 // isDataMount reports whether the job stores files in the mount that are not disposable.
 func isDataMount(job api.Job, mount api.Volume) bool {
-	return isWritable(mount) && !isScratch(job, mount)
+	return isMounted(mount) && sharing.IsWritten(job, mount)
 }
 
 // mountPaths returns the paths at which the jobs mount something, each once, in the order of the jobs.

@@ -28,21 +28,23 @@ func TestDeployWarnsOfSELinuxOnANode(t *testing.T) {
 }
 
 func TestDeployTellsOfDataThatCanBeLeftBehind(t *testing.T) {
-	for keys, want := range map[string]bool{
-		``:                                true,
-		`, volumes: ["v:/v"]`:             false,
-		`, volumes: ["./logs:/logs"]`:     false,
-		`, deploy: {mode: global}`:        false,
-		`, network_mode: "service:fixed"`: false,
-		`, deploy: {placement: {constraints: ["node.hostname == home"]}}`: false,
-		`, deploy: {placement: {constraints: ["node.hostname != home"]}}`: true,
-		`, volumes: ["v:/v"], x-orch-copies: 1`:                           true,
+	const waits, loses = "will wait for its node", "will restart without the data"
+	for keys, want := range map[string]string{
+		``:                                waits,
+		`, scale: 2`:                      loses,
+		`, volumes: ["v:/v"]`:             "",
+		`, volumes: ["./logs:/logs"]`:     "",
+		`, deploy: {mode: global}`:        "",
+		`, network_mode: "service:fixed"`: "",
+		`, deploy: {placement: {constraints: ["node.hostname == home"]}}`: "",
+		`, deploy: {placement: {constraints: ["node.hostname != home"]}}`: waits,
+		`, volumes: ["v:/v"], x-orch-copies: 1`:                           loses,
 	} {
 		f := groupCluster(t, "volumes: {v: {}, w: {}}\nservices:\n  fixed: {image: x, volumes: [\"w:/w\"]}\n  db: {image: x"+keys+"}\n")
 		f.VolumeList = []api.VolumeCopy{{Name: "unnamed", Jobs: []string{"shop-db"}, Path: "/data"}}
-		if got := runDeploy(t, f, "--detach").Want(t, exit.Done); strings.Contains(got.Err,
-			"will restart without the data if the node fails") != want {
-			t.Errorf("with %q: got %s, want the advice: %t", keys, got.Text(), want)
+		got := runDeploy(t, f, "--detach").Want(t, exit.Done)
+		if !strings.Contains(got.Err, want) || want == "" && strings.Contains(got.Err, "anonymous volume") {
+			t.Errorf("with %q: got %s, want the note %q", keys, got.Text(), want)
 		}
 	}
 }

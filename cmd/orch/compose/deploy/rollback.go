@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -87,12 +88,15 @@ func (op *operation) undo(ctx context.Context, c console.Client) error {
 	if migrationTimeout > 0 { // 0 means no limit
 		migrationTimeout = max(migrationTimeout, DefaultTimeout)
 	}
+
+	stopped := op.applier.stopForDataCheck(ctx, c, lastGood.Number)
 	err := rollback.rollBack(ctx, c, migrationTimeout)
+	startErr := op.applier.startAgain(ctx, c, stopped)
 
 	// The summary of the deploy is about what runs after the rollback.
 	if rollback.releases.history != nil {
 		op.releases.history = rollback.releases.history
 		op.releases.keptImages = rollback.releases.keptImages
 	}
-	return err
+	return cmp.Or(err, startErr)
 }

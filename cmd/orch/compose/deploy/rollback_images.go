@@ -49,7 +49,7 @@ func (rp *rollbackPlanner) mayRunImage(service string, job, lastWriter api.Job) 
 func (rp *rollbackPlanner) keepImages(services []*rollbackService, history releaseHistory) error {
 	for _, s := range services {
 		// The newer image may have converted the data, so only --with-image lets an older one run on it.
-		if s.hasData() && !rp.mayRunImage(s.name, s.target, s.current) && !rp.rollsBackAutomatically(s) {
+		if rp.protectsData(s) && !rp.mayRunImage(s.name, s.target, s.current) && !rp.rollsBackAutomatically(s) {
 			s.keepsImage = true
 			rp.keptImages = append(rp.keptImages, s.name)
 		}
@@ -61,6 +61,11 @@ func (rp *rollbackPlanner) keepImages(services []*rollbackService, history relea
 		return nil
 	}
 	return rp.checkSharedImages(services, history)
+}
+
+// protectsData reports whether the rollback has to mind the service's data. An automatic one minds all of it, as the nodes do.
+func (rp *rollbackPlanner) protectsData(s *rollbackService) bool {
+	return s.hasData() || rp.opts.Atomic && s.tasksHaveData
 }
 
 // rollsBackAutomatically reports whether the rollback is that of an atomic deploy, and the node allows the service's target image on its

@@ -20,6 +20,7 @@ type rollbackService struct {
 	leftoverVolumes []api.VolumeCopy // anonymous volumes left by the service's removed job, which a new job does not reuse
 
 	imageData       []string // see [api.Job.ImageData]
+	tasksHaveData   bool     // its tasks have data of any kind, also in the anonymous volumes that imageData leaves out
 	keepsImage      bool     // the service keeps its current version, because its image must not change
 	sharesImageWith string   // the service whose image this one shares, if that is the reason for keeping it
 }

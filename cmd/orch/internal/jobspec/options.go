@@ -203,7 +203,7 @@ var options = []option{
 		func(j *api.Job, v string) { j.Update.Order = v }),
 	flag("update-failure-action", "",
 		"rollback, pause or continue\napplies when a task fails soon after an update; the default is to roll back, "+
-			"but to pause once a new image has run on a database or on a VOLUME's data",
+			"but to pause if a new image has written to the job's data",
 		func(j *api.Job, v string) { j.Update.FailureAction = v }),
 	flag("update-max-failure-ratio", 0.0, "fraction of tasks that may fail\nfrom 0 to 1; above it, the failure action applies",
 		func(j *api.Job, v float64) { j.Update.MaxFailureRatio = v }),

@@ -194,6 +194,10 @@ func (f *follower) decide(ctx context.Context, twice bool) (bool, error) {
 		if s.hasAttemptsLeft() {
 			return false, nil
 		}
+		if s.awaitsDataCheck() {
+			f.since = j.Now()
+			return false, nil
+		}
 		if err := f.tried.countNodes(ctx, j.Service, s.Job); err != nil {
 			return false, err
 		}

@@ -239,6 +239,13 @@ func (s Status) mayRollBack() bool {
 	return isUpdate && s.Job.RolledBack == nil && s.Job.Update.FailureAction != api.FailurePause
 }
 
+// awaitsDataCheck reports whether the nodes are about to decide if a failed update may be rolled back onto its data.
+func (s Status) awaitsDataCheck() bool {
+	isUndecided := s.Job.Status != nil && s.Job.Status.DataUnchecked && s.rollbackBlocked() == ""
+	hasCrashed := slices.ContainsFunc(s.Tasks, func(t api.Task) bool { return t.State == api.Failed })
+	return isUndecided && hasCrashed && s.mayRollBack() && s.Job.Update.FailureAction != api.FailureContinue
+}
+
 // rollbackBlocked returns the node's explanation if the job's data rules out the rollback of a failed update, or "".
 func (s Status) rollbackBlocked() string {
 	if s.Job.Status == nil {

@@ -67,6 +67,8 @@ func (v *view) reportRollout(event deploy.Event) {
 		report.Notef("Stopped %s, which is not part of release %d. To remove it: orch rm %[1]s", e.Job, e.Release)
 	case deploy.MigrationStopped:
 		report.Notef("Stopped %s, because it failed", e.Job)
+	case deploy.StoppedForDataCheck:
+		report.Notef("Stopped %s, to check whether its new image has changed its data", e.Job)
 	}
 }
 

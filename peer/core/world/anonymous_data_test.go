@@ -9,7 +9,7 @@ import (
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
-func TestAwaitedDatabase(t *testing.T) {
+func TestAwaitedAnonymous(t *testing.T) {
 	const pgData = "/var/lib/postgresql/data"
 	for name, tt := range map[string]struct {
 		image, named, pgData string
@@ -32,7 +32,7 @@ func TestAwaitedDatabase(t *testing.T) {
 		"mongo with a named volume":  {image: "mongo", named: "/data/db", anonymous: []string{"/data/configdb"}},
 		"a server that is not known": {image: "redis", anonymous: []string{"/data"}},
 	} {
-		job := nodetest.Job("db", 1)
+		job := nodetest.Job("db", 2) // a single task would wait for any data
 		job.Spec.Image = tt.image
 		job.Spec.Command = tt.command
 		job.Spec.Scratch = tt.scratch
@@ -52,7 +52,7 @@ func TestAwaitedDatabase(t *testing.T) {
 		}
 
 		var got string
-		if database := w.AwaitedDatabase(job, job.Slot(0)); database != nil {
+		if database := w.AwaitedAnonymous(job, job.Slot(0)); database != nil {
 			got = database.Volumes[0].Path
 		}
 		if got != tt.want {
