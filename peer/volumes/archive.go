@@ -132,13 +132,54 @@ func (m *Manager) serveArchive(ctx context.Context, req archiveRequest, in io.Re
 
 func (m *Manager) importHere(ctx context.Context, req archiveRequest, archive io.Reader) error {
 	fill := func(root *os.Root, reserve func(bytes int64) error) error {
-		err := dirsync.ReadArchive(archive, root, func(bytes int64) error { return errors.Join(ctx.Err(), reserve(bytes)) })
+		dest, err := m.destinationOf(ctx, req.Volume)
+		if err != nil {
+			return err
+		}
+
+		err = dirsync.ReadArchive(archive, root, dest, func(bytes int64) error { return errors.Join(ctx.Err(), reserve(bytes)) })
+		if errors.As(err, new(dirsync.UnclearLayoutError)) {
+			return api.Errorf(api.Invalid, "%v", err).WithHint(repackHint, req.Volume)
+		}
 		if errors.Is(err, dirsync.ErrBadArchive) {
 			return api.Errorf(api.Invalid, "%v", err)
 		}
 		return err
 	}
 	return m.installData(ctx, newData{Volume: req.Volume, Replace: req.Replace, Fill: fill})
+}
+
+const repackHint = "nothing has changed. orch strips only backup/NAME, or the path at which an existing job mounts the volume. " +
+	"Create that job first, or unpack the archive as root and import the right directory: tar -cC DIRECTORY . | orch volume import %s"
+
+// destinationOf returns what this node knows about a volume that is being imported.
+func (m *Manager) destinationOf(ctx context.Context, name string) (dest dirsync.Destination, err error) {
+	index := m.state.View().Index
+	for _, job := range index.JobsWithSource(name) {
+		for _, mount := range index.Job(job).Spec.Volumes {
+			alone := api.Job{Volumes: []api.Volume{mount}}
+			if alone.Mounts(name) || alone.ReadsCopy(name) {
+				dest.MountPaths = append(dest.MountPaths, mount.Target)
+			}
+		}
+	}
+
+	files, err := m.volumeFiles(ctx, name)
+	if errors.Is(err, runtime.ErrNoVolume) {
+		return dest, nil
+	}
+	if err != nil {
+		return dest, err
+	}
+	dest.Present = os.DirFS(files.Dir)
+
+	anonymous, err := m.engine.TaskVolumes(ctx)
+	for _, volume := range anonymous {
+		if volume.Name == name {
+			dest.MountPaths = append(dest.MountPaths, volume.Path)
+		}
+	}
+	return dest, err
 }
 
 func (m *Manager) exportHere(ctx context.Context, req archiveRequest, archive io.Writer) error {

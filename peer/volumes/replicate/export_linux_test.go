@@ -41,7 +41,7 @@ func (d *download) read(t *testing.T, name string) (string, error) {
 	root, err := os.OpenRoot(t.TempDir())
 	testkit.Must(t, err)
 	defer root.Close()
-	if err := dirsync.ReadArchive(&d.archive, root, func(int64) error { return nil }); err != nil {
+	if err := dirsync.ReadArchive(&d.archive, root, dirsync.Destination{}, func(int64) error { return nil }); err != nil {
 		return "", err
 	}
 	content, err := root.ReadFile(name)

@@ -18,6 +18,9 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/progress"
 )
 
+const shortNameHelp = `In a project's directory, VOLUME can be a name from the Compose file, such as data for shop_data,
+unless a volume has exactly that name.`
+
 func newVolumeExportCommand(env *console.Env) *cobra.Command {
 	var at string
 	cmd := &cobra.Command{
@@ -27,7 +30,9 @@ func newVolumeExportCommand(env *console.Env) *cobra.Command {
 		Long: `Write one consistent state of a volume to standard output, as a tar archive. Needs the admin role.
 
 If the volume is in use, its node makes a temporary copy, and pauses the tasks as briefly as for
-a snapshot. The temporary copy needs as much free disk space as the volume uses, also with --at.`,
+a snapshot. The temporary copy needs as much free disk space as the volume uses, also with --at.
+
+` + shortNameHelp,
 		Example: `  orch volume export pgdata > pgdata.tar
   orch volume export pgdata --at 03:00 | gzip > pgdata.tar.gz`,
 	}
@@ -42,15 +47,20 @@ a snapshot. The temporary copy needs as much free disk space as the volume uses,
 		}
 
 		return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
-			meter := progress.StartMeter(env.Stderr, console.CanRedraw(env, env.Stderr), "Exporting "+names[0], quietBytes(env.Stdout))
-			err := c.ExportVolume(ctx, api.VolumeExport{Name: names[0], At: when}, io.MultiWriter(env.Stdout, meter))
+			name, err := resolveVolume(ctx, env, c, names[0])
+			if err != nil {
+				return fmt.Errorf("cannot export %.80q: %w", name, err)
+			}
+
+			meter := progress.StartMeter(env.Stderr, console.CanRedraw(env, env.Stderr), "Exporting "+name, quietBytes(env.Stdout))
+			err = c.ExportVolume(ctx, api.VolumeExport{Name: name, At: when}, io.MultiWriter(env.Stdout, meter))
 			meter.Stop()
 
 			if errors.Is(err, io.ErrUnexpectedEOF) {
 				err = fmt.Errorf("%w (the node or its link has failed, or a task has started on the volume; see that node's log)", err)
 			}
 			if err != nil {
-				return fmt.Errorf("cannot export %.80q: %w", names[0], err)
+				return fmt.Errorf("cannot export %.80q: %w", name, err)
 			}
 			return nil
 		})
@@ -77,13 +87,18 @@ func newVolumeImportCommand(env *console.Env) *cobra.Command {
 		Use:   "import VOLUME",
 		Args:  cli.OneName,
 		Short: "Fill a volume from a tar archive on standard input",
-		Long: `Fill a volume from a tar archive on standard input, which may be compressed with gzip. The top of
-the archive becomes the top of the volume. A new volume is created on the connected node. Needs
-the admin role.
+		Long: `Fill a volume from a tar archive on standard input, which may be compressed with gzip or zstd. A
+new volume is created on the connected node. Needs the admin role.
+
+An export, or an archive from tar -cC DIRECTORY ., is unpacked as it is. If another archive has
+all files below a path at which a job mounts the volume, or below backup/NAME, that path is
+stripped. If it is unclear where the volume's files are, the import fails and changes nothing.
 
 The data of an existing volume is replaced, after a confirmation or with --yes. orch first unpacks
 the whole archive, so the disk needs space for both versions. Then it stops the volume's tasks,
-replaces the data, and starts them again. The former data is listed by orch volume ls --deleted.`,
+replaces the data, and starts them again. The former data is listed by orch volume ls --deleted.
+
+` + shortNameHelp,
 		Example: `  orch volume import pgdata < pgdata.tar
   docker run --rm -v pgdata:/data:ro busybox tar -cC /data . | orch volume \
     import pgdata --yes`,
@@ -94,7 +109,11 @@ replaces the data, and starts them again. The former data is listed by orch volu
 			return exit.Usagef("the archive is read from standard input. Redirect it: orch volume import %s < %[1]s.tar", names[0])
 		}
 		return cli.WithClient(env, cmd, func(ctx context.Context, c console.Client) error {
-			return importVolume(ctx, env, c, api.VolumeImport{Name: names[0], Replace: yes})
+			name, err := resolveVolume(ctx, env, c, names[0])
+			if err != nil {
+				return fmt.Errorf("cannot import %.80q: %w", name, err)
+			}
+			return importVolume(ctx, env, c, api.VolumeImport{Name: name, Replace: yes})
 		})
 	}
 	return cmd

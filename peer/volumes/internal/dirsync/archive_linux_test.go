@@ -40,7 +40,7 @@ func pack(t *testing.T, dir string) []byte {
 
 func unpack(t *testing.T, archive []byte, dir string) error {
 	t.Helper()
-	return dirsync.ReadArchive(bytes.NewReader(archive), rootAt(t, dir), func(int64) error { return nil })
+	return dirsync.ReadArchive(bytes.NewReader(archive), rootAt(t, dir), dirsync.Destination{}, func(int64) error { return nil })
 }
 
 func wantSameTree(t *testing.T, what, got, want string) {

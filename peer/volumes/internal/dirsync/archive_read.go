@@ -2,9 +2,8 @@ package dirsync
 
 import (
 	"archive/tar"
-	"bufio"
 	"bytes"
-	"compress/gzip"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -32,52 +32,46 @@ func badArchive(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", ErrBadArchive, fmt.Errorf(format, args...))
 }
 
-// ReadArchive unpacks a tar archive, which may be compressed with gzip, into the empty directory root. Pages of zeros become holes. It
-// calls reserve before it uses disk space, and regularly in a hole. It succeeds only if it has read a complete archive.
-func ReadArchive(r io.Reader, root *os.Root, reserve func(bytes int64) error) error {
-	input, err := decompress(r)
+// ReadArchive unpacks a tar archive, which may be compressed with gzip or zstd, into the empty directory root. It strips the directory in
+// which a backup recipe has wrapped the files of dest, or returns an [UnclearLayoutError]. Pages of zeros become holes. It calls reserve
+// before it uses disk space, and regularly in a hole. It succeeds only if it has read a complete archive.
+func ReadArchive(r io.Reader, root *os.Root, dest Destination, reserve func(bytes int64) error) error {
+	input, rest, err := decompress(r)
 	if err != nil {
 		return err
 	}
 
-	u := &unpacker{root: root, reserve: reserve, buf: make([]byte, ioSize)}
+	u := &unpacker{root: root, dest: dest, reserve: reserve, buf: make([]byte, ioSize), accounts: accounts{}, wrappers: map[string]*Entry{}}
 	defer u.close()
 	if err := u.push(root, "."); err != nil {
 		return err
 	}
 
 	archive := tar.NewReader(endless{input})
-	for count := 0; ; count++ {
+	for {
 		header, err := archive.Next()
 		switch {
 		case err == nil:
-		case count == 0:
-			return badArchive("the input is empty, is not a tar archive, or has a compression other than gzip")
+		case u.first == nil:
+			return badArchive("the input is empty, is not a tar archive, or has a compression other than gzip or zstd (%w)", err)
 		case errors.Is(err, io.EOF):
-			return errors.Join(checkPadding(input, u.buf), u.leaveTo(0))
+			if err := checkPadding(io.MultiReader(input, rest), u.buf); err != nil {
+				return err
+			}
+			return u.finishTop()
 		default:
 			return badArchive("%w", err)
 		}
 
+		if header.Typeflag == tar.TypeXGlobalHeader || header.Typeflag == typeGNULabel {
+			continue
+		}
+		u.first = cmp.Or(u.first, header)
 		if err := u.unpack(header, archive); err != nil {
 			return fmt.Errorf("%.300q: %w", header.Name, err)
 		}
+		u.previous = header
 	}
-}
-
-// decompress returns a buffered reader for the tar archive in r.
-func decompress(r io.Reader) (io.Reader, error) {
-	buffered := bufio.NewReaderSize(r, ioSize)
-	magic, _ := buffered.Peek(2) // a shorter input is no archive
-	if string(magic) != "\x1f\x8b" {
-		return buffered, nil
-	}
-
-	plain, err := gzip.NewReader(buffered)
-	if err != nil {
-		return nil, badArchive("%w", err)
-	}
-	return plain, nil
 }
 
 // endless makes the end of its input an error. Package tar would accept an archive that is cut off between two entries.
@@ -91,8 +85,8 @@ func (e endless) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// checkPadding reads what follows the end marker, which also verifies the checksum of gzip. Anything but zeros means that the marker was
-// damage, or the end of only the first archive.
+// checkPadding reads what follows the end marker, which also verifies the compression's checksum. Anything but zeros means that the marker
+// was damage, or the end of only the first archive.
 func checkPadding(r io.Reader, buf []byte) error {
 	for {
 		n, err := r.Read(buf)
@@ -112,9 +106,14 @@ func isZero(data []byte) bool { return bytes.Equal(data, zeros[:len(data)]) }
 // An unpacker creates the entries of an archive. It keeps the directories above the current entry open, so that no path is resolved twice.
 type unpacker struct {
 	root    *os.Root
+	dest    Destination
 	reserve func(bytes int64) error
 	dirs    []*openDir // from the root down
 	buf     []byte
+
+	first, previous *tar.Header
+	accounts        accounts
+	wrappers        map[string]*Entry // the attributes of the directories that may become the top
 }
 
 // An openDir is a directory that is being filled.
@@ -127,14 +126,14 @@ type openDir struct {
 
 // unpack creates one entry.
 func (u *unpacker) unpack(header *tar.Header, content io.Reader) error {
-	if header.Typeflag == tar.TypeXGlobalHeader {
-		return nil
+	if err := u.dropAppleDouble(header); err != nil {
+		return err
 	}
 	name, err := localName(header.Name)
 	if err != nil {
 		return err
 	}
-	entry, err := entryOf(header)
+	entry, err := u.entryOf(header)
 	if err != nil {
 		return err
 	}
@@ -143,11 +142,10 @@ func (u *unpacker) unpack(header *tar.Header, content io.Reader) error {
 	}
 
 	if entry.Mode.IsDir() {
-		dir, err := u.enter(name)
-		if err == nil {
-			dir.entry = &entry
+		if err := checkComplete(header, content); err != nil {
+			return err
 		}
-		return err
+		return u.unpackDir(name, &entry)
 	}
 	if name == "." {
 		return badArchive("the top of the archive is not a directory")
@@ -168,6 +166,40 @@ func (u *unpacker) unpack(header *tar.Header, content io.Reader) error {
 	return dir.finish(base, entry)
 }
 
+func (u *unpacker) unpackDir(name string, entry *Entry) error {
+	dir, err := u.enter(name)
+	if err != nil {
+		return err
+	}
+
+	dir.entry = entry
+	if path.Dir(name) == backupDir || slices.Contains(u.dest.mountDirs(), name) {
+		u.wrappers[name] = entry
+	}
+	return nil
+}
+
+// finishTop finishes all directories, and strips a wrapper unless the archive has an entry for its top.
+func (u *unpacker) finishTop() error {
+	top := u.dirs[0]
+	if top.entry != nil {
+		return u.leaveTo(0)
+	}
+	if err := u.leaveTo(1); err != nil {
+		return err
+	}
+
+	dataDir, err := u.dest.dataDirIn(u.root.FS())
+	if err != nil || dataDir == "." {
+		return err
+	}
+	if err := unwrap(u.root, dataDir); err != nil {
+		return err
+	}
+	top.entry = u.wrappers[dataDir]
+	return u.leaveTo(0)
+}
+
 // localName returns a name in an archive as a clean path relative to the root. Like tar, it ignores leading slashes.
 func localName(name string) (string, error) {
 	local := path.Clean(strings.TrimLeft(name, "/"))
@@ -178,7 +210,7 @@ func localName(name string) (string, error) {
 }
 
 // entryOf returns the attributes in a header.
-func entryOf(header *tar.Header) (Entry, error) {
+func (u *unpacker) entryOf(header *tar.Header) (Entry, error) {
 	entry := Entry{
 		Mode: header.FileInfo().Mode() &^ fs.ModeType, UID: uint32(header.Uid), GID: uint32(header.Gid),
 		Size: header.Size, Modified: EncodeTime(header.ModTime), Link: header.Linkname,
@@ -190,7 +222,7 @@ func entryOf(header *tar.Header) (Entry, error) {
 
 	supported := header.Typeflag == tar.TypeLink || header.Typeflag == tar.TypeGNUSparse
 	for fileType, flag := range tarTypes {
-		if flag == header.Typeflag {
+		if flag == header.Typeflag || flag == tar.TypeDir && header.Typeflag == typeGNUDumpDir {
 			entry.Mode |= fileType
 			supported = true
 		}
@@ -199,24 +231,17 @@ func entryOf(header *tar.Header) (Entry, error) {
 		return entry, badArchive("the entry has the unsupported type %q", header.Typeflag)
 	}
 
-	xattrs := map[string][]byte{}
-	for key, value := range header.PAXRecords {
-		if name, ok := strings.CutPrefix(key, xattrPrefix); ok && isPortableXattr(name) {
-			xattrs[xattrUnescaper.Replace(name)] = []byte(value)
-		}
+	xattrs, err := xattrsIn(header)
+	if err != nil {
+		return entry, err
 	}
-	if len(xattrs) == 0 {
-		return entry, nil
+	u.accounts.learn(header)
+	if err := u.accounts.addACLs(xattrs, header); err != nil || len(xattrs) == 0 {
+		return entry, err
 	}
 	encoded, err := json.Marshal(xattrs)
 	entry.Extended = string(encoded)
 	return entry, err
-}
-
-// isPortableXattr reports whether an extended attribute means something on this machine. Those that macOS adds have no namespace of Linux.
-func isPortableXattr(name string) bool {
-	namespace, _, _ := strings.Cut(name, ".")
-	return slices.Contains([]string{"user", "trusted", "security", "system"}, namespace) && !slices.Contains(localXattrs, name)
 }
 
 // enter makes a directory the current one. It creates the missing ones on the way, for which an archive need not have entries.
@@ -240,11 +265,18 @@ func (u *unpacker) enter(name string) (*openDir, error) {
 		if err == nil {
 			err = parent.Chmod(base, 0o755) // whatever the umask is
 		}
-		if err != nil && !errors.Is(err, fs.ErrExist) {
+		existed := errors.Is(err, fs.ErrExist)
+		if err != nil && !existed {
 			return nil, err
 		}
 		if err := u.push(parent, base); err != nil {
 			return nil, badArchive("%w", err) // an earlier entry has put a file or a link there
+		}
+
+		if existed {
+			if err := u.current().reopen(); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return u.current(), nil
@@ -363,6 +395,27 @@ func nonZeroPages(data []byte) []byte {
 		}
 	}
 	return data
+}
+
+// reopen prepares a finished directory for more files, and notes the attributes that it has to get again. bsdtar and incremental backups
+// have the entry of a directory long before its files.
+func (d *openDir) reopen() error {
+	st, err := statAt(d.handle, "", false)
+	if err != nil {
+		return err
+	}
+	d.entry = &st.Entry
+	d.entry.Extended, err = readXattrs(d.handle)
+	if err != nil {
+		return err
+	}
+
+	if strings.Contains(d.entry.Extended, strconv.Quote(defaultACL)) {
+		if err := unix.Fremovexattr(int(d.handle.Fd()), defaultACL); err != nil {
+			return err
+		}
+	}
+	return d.handle.Chmod(0o700)
 }
 
 // replace calls create, which must fail if the name exists. As in tar, the last entry of a name wins.

@@ -108,6 +108,12 @@ func (a archiveWriter) addOpen(header *tar.Header, file *os.File, st fileStat) e
 	}
 	for name, value := range xattrs {
 		header.PAXRecords[xattrPrefix+xattrEscaper.Replace(name)] = string(value)
+		if key := aclRecords[name]; key != "" {
+			header.PAXRecords[key], err = formatACL(value)
+			if err != nil {
+				return fmt.Errorf("%s: %w", file.Name(), err)
+			}
+		}
 	}
 
 	extents := extentsOf(file, st)

@@ -34,6 +34,8 @@
 //   - idmap.go: matching the files of a store that was filled from another disk
 //   - target.go: applying steps to a plain tree
 //   - archive_write.go, archive_read.go: a tree as a tar archive
+//   - archive_acl.go, archive_dialects.go: ACLs as text, and what only some tar programs write
+//   - archive_layout.go: finding the files of a volume in the archive of a backup recipe
 //   - compress.go: compressing the data of steps
 //   - swap.go: exchanging two directories atomically
 //   - sys_linux.go: system calls that only Linux has
