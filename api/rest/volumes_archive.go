@@ -36,7 +36,7 @@ var (
 		query:   []parameter{replaceParam},
 		archive: true,
 		fails:   append(slices.Clone(archiveErrors), api.VolumeExists, api.VolumeDiffers, api.CopyOutdated, api.TooFewNodes),
-		about:   "create a volume from the tar archive in the body, which may be compressed with gzip, or replace a volume's data",
+		about:   "create a volume from the tar archive in the body, which may be compressed with gzip or zstd, or replace a volume's data",
 	})
 )
 

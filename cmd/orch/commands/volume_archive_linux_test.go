@@ -14,10 +14,11 @@ import (
 )
 
 // runWithInput runs a command on n2 with an archive as its standard input.
-func (r *volumeRig) runWithInput(line, archive string) clitest.Result {
+func (r *volumeRig) runWithInput(line, archive string, environ ...string) clitest.Result {
 	var out, errs strings.Builder
 	code := commands.Run(r.T.Context(), commands.Call{
-		Args: strings.Fields(line), Stdin: strings.NewReader(archive), Stdout: &out, Stderr: &errs, Dial: r.Nodes[2].Agent.ServeAPI(),
+		Args: strings.Fields(line), Environ: environ, Stdin: strings.NewReader(archive), Stdout: &out, Stderr: &errs,
+		Dial: r.Nodes[2].Agent.ServeAPI(),
 	})
 	return clitest.Result{Line: line, Code: code, Out: out.String(), Err: errs.String()}
 }

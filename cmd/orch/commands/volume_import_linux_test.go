@@ -11,7 +11,9 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/api/testkit"
+	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
+	"github.com/exitae337/orchestergo/runtime"
 )
 
 // backupOfRows returns an archive that has the one file of a volume in a directory, as tar -c DIR writes it.
@@ -29,6 +31,7 @@ func backupOfRows(t *testing.T, dir, content string) string {
 
 func TestImportGivesTheServiceItsFiles(t *testing.T) {
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
+		r.Did(r.Nodes[2].Volumes.MakeVolume(t.Context(), api.NamedVolume(runtime.EngineVolume, ""), 0))
 		r.createWith(0, "app", "old")
 		r.must("run --name db -v app:/var/lib/db db:1")
 		starts := r.watchStarts(0)
@@ -55,7 +58,7 @@ func TestImportGivesTheServiceItsFiles(t *testing.T) {
 	})
 }
 
-func TestImportKnowsEveryKindOfMount(t *testing.T) {
+func TestImportKnowsThePathsOfCopiesAndTemplates(t *testing.T) {
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
 		r.runWithCopy()
 		r.must("run -d --name backup -v app@copy:/source:ro backup:1")
@@ -69,9 +72,18 @@ func TestImportKnowsEveryKindOfMount(t *testing.T) {
 	})
 }
 
+func TestImportKnowsThePathOfAnAnonymousVolume(t *testing.T) {
+	withAnonymous(t, func(t *testing.T, r anonymousRig) {
+		r.must("run --name db --constraint node.hostname==n0 pg")
+		_, anonymous := r.mounted("db.0", "/pg/data")
+		r.runWithInput("volume import --yes "+anonymous, backupOfRows(t, "pg/data", "imported")).Want(t, exit.Done)
+		r.wantRows(0, anonymous, "imported")
+	})
+}
+
 func TestImportAndExportTakeShortNames(t *testing.T) {
-	dir := t.TempDir()
-	testkit.Write(t, filepath.Join(dir, "compose.yaml"), `
+	file := filepath.Join(t.TempDir(), "compose.yaml")
+	testkit.Write(t, file, `
 name: shop
 services:
   db:
@@ -81,30 +93,34 @@ volumes:
   data:
   files: {name: uploads}
 `)
-	t.Chdir(dir)
 
 	withVolumes(t, func(t *testing.T, r *volumeRig) {
-		r.runWithInput("volume import data", archiveOfRows(t, "seed").String()).Want(t, exit.Done).WantOut(t, "shop_data\n")
-		r.must("deploy")
+		r.Did(r.Nodes[2].Volumes.MakeVolume(t.Context(), api.NamedVolume(runtime.EngineVolume, ""), 0))
+		inProject := func(line, archive string) clitest.Result {
+			t.Helper()
+			defer r.Pass(10 * time.Second)
+			return r.runWithInput(line, archive, "COMPOSE_FILE="+file).Want(t, exit.Done)
+		}
+
+		inProject("volume import data", archiveOfRows(t, "seed").String()).WantOut(t, "shop_data\n")
+		inProject("deploy", "")
 		r.awaitTask("shop-db", 2)
 		r.wantRows(2, "shop_data", "seed")
 
-		r.runWithInput("volume import data --yes", backupOfRows(t, "dbdata", "restored")).Want(t, exit.Done).WantOut(t, "shop_data\n")
+		inProject("volume import data --yes", backupOfRows(t, "dbdata", "restored")).WantOut(t, "shop_data\n")
 		r.wantRows(2, "shop_data", "restored")
-		r.Pass(10 * time.Second)
-		export := r.must("volume export data").Out
-		r.runWithInput("volume import files --yes", export).Want(t, exit.Done).WantOut(t, "uploads\n")
+		export := inProject("volume export data", "").Out
+		inProject("volume import files --yes", export).WantOut(t, "uploads\n")
 		r.wantRows(2, "uploads", "restored")
-		r.wantInArchive(export, "other", "restored")
+		inProject("volume import other", export).WantOut(t, "other\n")
 		r.wantVolumes("other shop_data uploads")
 
 		// A file that cannot be loaded still names its project.
-		testkit.Write(t, filepath.Join(dir, ".env"), "COMPOSE_PROJECT_NAME=shop\n")
-		testkit.Write(t, filepath.Join(dir, "compose.override.yaml"), "services: {db: {env_file: missing.env}}")
-		r.wantInArchive(r.must("volume export data").Out, "second", "restored")
+		testkit.Write(t, file, "{name: shop, services: {db: {image: db, env_file: missing.env}}}")
+		r.wantInArchive(inProject("volume export data", "").Out, "second", "restored")
 
 		r.createWith(0, "data", "exact")
-		r.wantInArchive(r.must("volume export data").Out, "third", "exact")
-		r.runWithInput("volume import data --yes", export).Want(t, exit.Done).WantOut(t, "data\n")
+		r.wantInArchive(inProject("volume export data", "").Out, "third", "exact")
+		inProject("volume import data --yes", export).WantOut(t, "data\n")
 	})
 }
