@@ -43,7 +43,7 @@ type DryAuction struct {
 	Result bidding.Result
 }
 
-// CopyOutput copies the output of an exited container to other nodes. It takes at most a second, and the copying continues afterwards.
+// CopyOutput copies the output of an exited container to other nodes. After a few seconds, the copying continues in the background.
 type CopyOutput struct{ Container action.Container }
 
 // Withdraw leaves gossip and removes the node's own resources, such as its network, from the engine. It is one step of leaving the cluster.

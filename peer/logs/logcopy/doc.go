@@ -1,7 +1,7 @@
 // Package logcopy keeps the output of finished batch tasks on three nodes, so that a result outlives the node that computed it.
 //
 // A copy is a file with the last MiB of an attempt's output. It never changes, and lies outside the table. The task's node makes the copy
-// when the task exits, and the core waits for up to a second before it reports the task as finished.
+// when the task exits, and the core reports the task as finished once three disks have it, or after a timeout.
 //
 // # Placement
 //
@@ -18,5 +18,8 @@
 // Each node deletes its copies by itself: when their job or run is gone, when a later attempt has ended, and, oldest first, when they
 // take more than their share of the disk.
 //
-// Files are not synced, because they are on other nodes too. A file that a power cut has damaged fails its checksum, and is deleted.
+// # Power cuts
+//
+// Nodes may lose their power together, so a copy counts only once it is synced. One flush serves all copies of a request. A damaged file
+// fails its checksum, and is deleted.
 package logcopy

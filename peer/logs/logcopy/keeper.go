@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	maxWait        = time.Second      // how long the report of a finished task waits for its copies
+	maxStoreWait   = 5 * time.Second  // how long the report of a finished task waits for this node's copy
+	maxSendWait    = time.Second      // how much longer it waits for the other copies
 	maxCaptures    = 8                // how many logs are read at once
 	recaptureDelay = 20 * time.Second // after a log could not be read, or no node had space for it
 	readTimeout    = time.Minute      // for reading one log
@@ -57,12 +58,19 @@ func New(s *state.State) *Keeper {
 	return k
 }
 
-// Copy copies the output of one of this node's exited containers. It returns when the copies are made, or after maxWait. The work then
-// continues in the background.
+// Copy copies the output of one of this node's exited containers. It returns when the copies are on disk, or when its waits have timed
+// out. The work then continues in the background.
 func (k *Keeper) Copy(ctx context.Context, container action.Container) {
+	stored, done := k.beginCapture(container)
+	await(ctx, stored, maxStoreWait)
+	await(ctx, done, maxSendWait)
+}
+
+// await waits until a channel is closed, for at most the timeout.
+func await(ctx context.Context, closed <-chan struct{}, timeout time.Duration) {
 	select {
-	case <-k.beginCapture(container):
-	case <-time.After(maxWait):
+	case <-closed:
+	case <-time.After(timeout):
 	case <-ctx.Done():
 	}
 }
@@ -73,17 +81,20 @@ func (k *Keeper) idOf(container *action.Container) ID {
 	return ID{Job: labels.Job, Incarnation: labels.Incarnation, Slot: labels.Slot, Epoch: labels.Epoch, Node: k.state.ID}
 }
 
-// beginCapture starts to copy a container's output. The channel is closed when no node is left to send it to.
-func (k *Keeper) beginCapture(container action.Container) <-chan struct{} {
+// beginCapture starts to copy a container's output. It closes stored when this node's disk has the copy or cannot take it,
+// and done when no node is left to send it to.
+func (k *Keeper) beginCapture(container action.Container) (stored, done chan struct{}) {
 	id := k.idOf(&container)
-	done := make(chan struct{})
+	stored, done = make(chan struct{}), make(chan struct{})
+	noteStored := sync.OnceFunc(func() { close(stored) })
 
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.captured[id] = time.Now().Add(recheckEvery)
 	k.spawn(func(ctx context.Context) {
 		defer close(done)
-		if err := k.capture(ctx, id, container); err != nil && ctx.Err() == nil {
+		defer noteStored()
+		if err := k.capture(ctx, id, container, noteStored); err != nil && ctx.Err() == nil {
 			k.state.Log.WithError(err).WithField("task", container.Labels.Task()).Debug("cannot copy the output of a task")
 
 			k.mu.Lock()
@@ -91,7 +102,7 @@ func (k *Keeper) beginCapture(container action.Container) <-chan struct{} {
 			k.captured[id] = time.Now().Add(recaptureDelay)
 		}
 	})
-	return done
+	return stored, done
 }
 
 // spawn runs f in the background, unless the node is stopping. The caller holds k.mu.
@@ -102,7 +113,7 @@ func (k *Keeper) spawn(f func(context.Context)) {
 }
 
 // capture reads a container's log, stores the copy, and waits until it has been sent.
-func (k *Keeper) capture(ctx context.Context, id ID, container action.Container) error {
+func (k *Keeper) capture(ctx context.Context, id ID, container action.Container, noteStored func()) error {
 	select {
 	case k.captures <- struct{}{}:
 	case <-ctx.Done():
@@ -125,16 +136,20 @@ func (k *Keeper) capture(ctx context.Context, id ID, container action.Container)
 		p.unstored = file
 	}
 
+	// This disk and those of the other nodes sync at the same time.
 	sent := k.placeNew(p)
+	k.store.flush()
+	noteStored()
 	select {
 	case <-sent:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 
+	_, isStored := k.store.find(id)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if p.unstored != nil && len(p.holders) == 0 {
+	if !isStored && len(p.holders) == 0 {
 		return errNoSpace
 	}
 	return nil

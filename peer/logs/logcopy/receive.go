@@ -19,7 +19,7 @@ type incomingCopy struct {
 	grownAt time.Time
 }
 
-// serveOffers stores the copies that another node sends.
+// serveOffers stores the copies that another node sends. It confirms only those that are on disk.
 func (k *Keeper) serveOffers(ctx context.Context, req rpc.LogCopiesRequest) (rpc.LogCopiesResponse, error) {
 	if req.HasLostCopies {
 		k.mu.Lock()
@@ -30,6 +30,13 @@ func (k *Keeper) serveOffers(ctx context.Context, req rpc.LogCopiesRequest) (rpc
 	received := make([]int, len(req.Offers))
 	for i, offer := range req.Offers {
 		received[i] = k.receive(offer)
+	}
+
+	k.store.flush()
+	for i, offer := range req.Offers {
+		if received[i] == offer.Size && !k.store.hasFile(offer.ID, offer.Size) {
+			received[i] = rpc.LogCopyRefused
+		}
 	}
 
 	state.Signal(k.wake)

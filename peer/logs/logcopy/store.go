@@ -38,10 +38,13 @@ type store struct {
 	dir       string
 	freeSpace func() (int64, error)
 
-	mu      sync.Mutex
-	files   map[ID]fileInfo // nil until the directory has been read
-	used    int64           // the disk space of the files
-	horizon time.Time       // when the task of the last evicted copy finished
+	flushing sync.Mutex // held during a flush
+
+	mu       sync.Mutex
+	files    map[ID]fileInfo // nil until the directory has been read
+	unsynced []ID            // the copies for the next flush
+	used     int64           // the disk space of the files
+	horizon  time.Time       // when the task of the last evicted copy finished
 }
 
 // fileInfo describes a stored copy.
@@ -173,7 +176,7 @@ func (s *store) fits(size int, finished time.Time) bool {
 // new copy.
 func lowWater(limit int64) int64 { return limit - limit/10 }
 
-// put stores a copy, and deletes older ones if it needs their space.
+// put stores a copy, and deletes older ones if it needs their space. The copy is on disk only after [store.flush].
 func (s *store) put(id ID, finished time.Time, file []byte) error {
 	s.lock()
 	defer s.mu.Unlock()
@@ -193,11 +196,61 @@ func (s *store) put(id ID, finished time.Time, file []byte) error {
 		return errNoSpace // the other copies are newer
 	}
 
-	err = errors.Join(os.MkdirAll(s.dir, 0o700), os.WriteFile(s.path(id), file, 0o600), os.Chtimes(s.path(id), time.Time{}, finished))
+	err = errors.Join(s.makeDir(), os.WriteFile(s.path(id), file, 0o600), os.Chtimes(s.path(id), time.Time{}, finished))
 	if err != nil {
 		s.drop(id)
+		return err
 	}
-	return err
+	s.unsynced = append(s.unsynced, id)
+	return nil
+}
+
+// makeDir creates the store's directory if it is missing.
+func (s *store) makeDir() error {
+	err := os.Mkdir(s.dir, 0o700)
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	return errors.Join(err, syncPath(filepath.Dir(s.dir)))
+}
+
+// flush returns when each copy that was put before the call is on disk, or was deleted because its sync failed. Callers that arrive during
+// a flush share the next one.
+func (s *store) flush() {
+	s.flushing.Lock()
+	defer s.flushing.Unlock()
+
+	s.lock()
+	batch := s.unsynced
+	s.unsynced = nil
+	s.mu.Unlock()
+	if len(batch) == 0 {
+		return
+	}
+
+	// The syncs run together, so that one commit of the file system's journal serves them all.
+	var syncs sync.WaitGroup
+	errs := make([]error, len(batch))
+	for i, id := range batch {
+		syncs.Go(func() { errs[i] = syncPath(s.path(id)) })
+	}
+	dirErr := syncPath(s.dir)
+	syncs.Wait()
+
+	for i, id := range batch {
+		if errs[i] != nil || dirErr != nil {
+			s.remove(id)
+		}
+	}
+}
+
+// syncPath waits until a file or directory is on disk. Tests replace it.
+var syncPath = func(path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(file.Sync(), file.Close())
 }
 
 // trim deletes the oldest copies if the disk has filled up, and reports whether it did.
