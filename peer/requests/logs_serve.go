@@ -97,7 +97,7 @@ func sendLines(ctx context.Context, read func(context.Context, func(api.LogLine)
 	return err
 }
 
-// localLogs reads the log of an attempt from its container, if this node has that, and otherwise from a copy.
+// localLogs reads the log of an attempt from its copy, which cannot change. If that lacks lines, it reads this node's container.
 func (ls *LogServer) localLogs(ctx context.Context, req rpc.LogsRequest, each func(api.LogLine) error) error {
 	id := api.TaskID{Job: req.Job, Index: req.Slot, Epoch: req.Epoch}
 	task := id.Slot()
@@ -110,6 +110,15 @@ func (ls *LogServer) localLogs(ctx context.Context, req rpc.LogsRequest, each fu
 		return each(l)
 	}
 
+	copyID := logcopy.ID{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot, Epoch: req.Epoch, Node: req.Node}
+	output, copyErr := ls.copies.Open(ctx, copyID, req.Options)
+	if copyErr == nil {
+		defer output.Close()
+		if !output.LogHasMore {
+			return output.Read(label)
+		}
+	}
+
 	err := runtime.ErrNotFound
 	if req.Node == "" || req.Node == ls.state.ID {
 		err = ls.containerLogs(ctx, req, label)
@@ -118,8 +127,9 @@ func (ls *LogServer) localLogs(ctx context.Context, req rpc.LogsRequest, each fu
 		return err
 	}
 
-	copyID := logcopy.ID{Job: req.Job, Incarnation: req.Incarnation, Slot: req.Slot, Epoch: req.Epoch, Node: req.Node}
-	switch copyErr := ls.copies.Read(copyID, req.Options, label); {
+	switch {
+	case copyErr == nil:
+		return output.Read(label)
 	case !errors.Is(copyErr, logcopy.ErrNoCopy):
 		return copyErr
 	case errors.Is(err, runtime.ErrNotFound):

@@ -9,6 +9,14 @@ import (
 // OfferLogCopies hands a node copies of the output of batch tasks, or the next parts of them.
 var OfferLogCopies = Op[LogCopiesRequest, LogCopiesResponse]{name: "log copies", protocol: dataProtocol, work: 3 * time.Second}
 
+// FetchLogCopy returns the file of a copy in parts, or no data if the node lacks it.
+var FetchLogCopy = Op[LogCopyID, LogCopyPart]{name: "fetch log copy", protocol: logsProtocol}
+
+// A LogCopyPart is a response to [FetchLogCopy].
+type LogCopyPart struct {
+	Data []byte `json:"data,omitempty"`
+}
+
 // A LogCopyID names the attempt whose output a copy has. It includes the node, since both sides of a partition can use the same epoch.
 type LogCopyID struct {
 	Job         string     `json:"job"`

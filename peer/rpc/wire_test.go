@@ -146,6 +146,7 @@ func samples() []sample {
 			ID:   rpc.LogCopyID{Job: "sum", Incarnation: 7, Slot: 1, Epoch: 2, Node: "n"},
 			Size: 9, Finished: at, Holders: []api.NodeID{"n"}, Offset: 6, Data: []byte("end"),
 		}}}, rpc.LogCopiesResponse{Received: []int{9}}),
+		of(rpc.FetchLogCopy, rpc.LogCopyID{Job: "sum", Incarnation: 7, Slot: 1, Epoch: 2, Node: "n"}, rpc.LogCopyPart{Data: []byte("end")}),
 	}
 }
 

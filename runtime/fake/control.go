@@ -107,3 +107,12 @@ func (d *Driver) Vanish(id string) bool {
 	d.forget(c)
 	return true
 }
+
+// CutLogs drops the last line of each container's log, as a power cut may.
+func (d *Driver) CutLogs() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, c := range d.containers {
+		c.output = c.output[:max(0, len(c.output)-1)]
+	}
+}

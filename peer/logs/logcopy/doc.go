@@ -22,4 +22,7 @@
 //
 // Nodes may lose their power together, so a copy counts only once it is synced. One flush serves all copies of a request. A damaged file
 // fails its checksum, and is deleted.
+//
+// Nothing syncs a container's log, so even the task's node serves a copy, and fetches one if it has lost its own. It reads the log only if
+// it finds no copy, or if the reader wants more than the copy has and the log still has the checksum that the copy names.
 package logcopy

@@ -6,7 +6,10 @@ import (
 	"compress/gzip"
 	"fmt"
 	"io"
+	"strconv"
 	"sync"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/peer/logs/logcodec"
@@ -14,6 +17,7 @@ import (
 )
 
 // The file of a copy is a gzip stream of one byte, which says whether the output is whole, and the lines in the form of package logcodec.
+// If the output is cut, the gzip header's name is the boot of the agent that read the log, and its comment is the log's checksum.
 const (
 	wholeOutput = 'W'
 	cutOutput   = 'C'
@@ -31,8 +35,20 @@ var compressors = sync.Pool{New: func() any {
 	return writer
 }}
 
+// A checksum covers the lines of a whole log. It ignores their times and order, which the process driver only estimates.
+type checksum uint64
+
+func (c *checksum) add(line api.LogLine) error {
+	*c += checksum(xxhash.Sum64String(line.Line))
+	return nil
+}
+
+func (c *checksum) String() string { return strconv.FormatUint(uint64(*c), 16) }
+
 // A recorder collects the last keptOutput bytes of a log.
 type recorder struct {
+	boot  string
+	sum   checksum
 	lines logcodec.Batch
 	size  int  // of the output in lines
 	isCut bool // earlier output was dropped
@@ -44,7 +60,7 @@ func (r *recorder) add(line api.LogLine) error {
 	if r.size > 2*keptOutput {
 		r.trim()
 	}
-	return nil
+	return r.sum.add(line)
 }
 
 // trim drops the oldest lines, as long as at least keptOutput bytes remain.
@@ -69,17 +85,20 @@ func (r *recorder) file() []byte {
 	if r.size > keptOutput {
 		r.trim()
 	}
-	marker := byte(wholeOutput)
-	if r.isCut {
-		marker = cutOutput
-	}
 
 	writer := compressors.Get().(*gzip.Writer)
 	defer compressors.Put(writer)
 
-	// Writes to a buffer cannot fail.
 	var file bytes.Buffer
 	writer.Reset(&file)
+	marker := byte(wholeOutput)
+	if r.isCut {
+		marker = cutOutput
+		writer.Name = r.boot
+		writer.Comment = r.sum.String()
+	}
+
+	// Writes to a buffer cannot fail.
 	_, _ = writer.Write([]byte{marker})
 	_, _ = writer.Write(r.lines.Bytes)
 	_ = writer.Close()

@@ -2,9 +2,6 @@ package logcopy
 
 import (
 	"context"
-	"errors"
-	"io"
-	"os"
 	"sync"
 	"time"
 
@@ -42,7 +39,7 @@ type Keeper struct {
 	losers     []api.NodeID // the nodes that have lost copies since the last repair
 }
 
-// New returns the Keeper of a node, and registers its RPC handler.
+// New returns the Keeper of a node, and registers its RPC handlers.
 func New(s *state.State) *Keeper {
 	k := &Keeper{
 		state:      s,
@@ -55,13 +52,19 @@ func New(s *state.State) *Keeper {
 		incoming:   map[ID]*incomingCopy{},
 	}
 	rpc.OfferLogCopies.Handle(s.RPC, k.serveOffers)
+	rpc.FetchLogCopy.HandleStream(s.RPC, k.serveFetch)
 	return k
 }
 
 // Copy copies the output of one of this node's exited containers. It returns when the copies are on disk, or when its waits have timed
 // out. The work then continues in the background.
 func (k *Keeper) Copy(ctx context.Context, container action.Container) {
-	stored, done := k.beginCapture(container)
+	// A power cut may have come between the copy and the task's report, and damaged the log.
+	if k.store.hasCopyFrom(k.idOf(&container), container.FinishedAt) {
+		return
+	}
+
+	stored, done := k.beginCapture(container, k.record)
 	await(ctx, stored, maxStoreWait)
 	await(ctx, done, maxSendWait)
 }
@@ -81,9 +84,12 @@ func (k *Keeper) idOf(container *action.Container) ID {
 	return ID{Job: labels.Job, Incarnation: labels.Incarnation, Slot: labels.Slot, Epoch: labels.Epoch, Node: k.state.ID}
 }
 
+// A fileSource returns the file for the copy of a container's output.
+type fileSource func(context.Context, action.Container) ([]byte, error)
+
 // beginCapture starts to copy a container's output. It closes stored when this node's disk has the copy or cannot take it,
 // and done when no node is left to send it to.
-func (k *Keeper) beginCapture(container action.Container) (stored, done chan struct{}) {
+func (k *Keeper) beginCapture(container action.Container, source fileSource) (stored, done chan struct{}) {
 	id := k.idOf(&container)
 	stored, done = make(chan struct{}), make(chan struct{})
 	noteStored := sync.OnceFunc(func() { close(stored) })
@@ -94,7 +100,7 @@ func (k *Keeper) beginCapture(container action.Container) (stored, done chan str
 	k.spawn(func(ctx context.Context) {
 		defer close(done)
 		defer noteStored()
-		if err := k.capture(ctx, id, container, noteStored); err != nil && ctx.Err() == nil {
+		if err := k.capture(ctx, id, container, source, noteStored); err != nil && ctx.Err() == nil {
 			k.state.Log.WithError(err).WithField("task", container.Labels.Task()).Debug("cannot copy the output of a task")
 
 			k.mu.Lock()
@@ -112,8 +118,8 @@ func (k *Keeper) spawn(f func(context.Context)) {
 	}
 }
 
-// capture reads a container's log, stores the copy, and waits until it has been sent.
-func (k *Keeper) capture(ctx context.Context, id ID, container action.Container, noteStored func()) error {
+// capture stores the copy of a container's output, and waits until it has been sent.
+func (k *Keeper) capture(ctx context.Context, id ID, container action.Container, source fileSource, noteStored func()) error {
 	select {
 	case k.captures <- struct{}{}:
 	case <-ctx.Done():
@@ -122,7 +128,7 @@ func (k *Keeper) capture(ctx context.Context, id ID, container action.Container,
 	release := sync.OnceFunc(func() { <-k.captures })
 	defer release()
 
-	file, err := k.record(ctx, container)
+	file, err := source(ctx, container)
 	if err != nil {
 		return err
 	}
@@ -161,60 +167,11 @@ func (k *Keeper) record(ctx context.Context, container action.Container) ([]byte
 	defer cancel()
 
 	driver := k.state.Drivers[container.Driver]
-	var r recorder
+	r := recorder{boot: k.state.Boot}
 	if err := driver.Logs(ctx, container.ID, api.LogOptions{Tail: -1}, r.add); err != nil {
 		return nil, err
 	}
 
 	r.isCut = r.isCut || runtime.HasRotatedLog(ctx, driver, container.ID)
 	return r.file(), nil
-}
-
-// ErrNoCopy is returned by [Keeper.Read] if this node has no copy.
-var ErrNoCopy = errors.New("no copy of the task's output")
-
-// Read calls each for the lines of a copy that o selects. If o also selects lines from before the copy, the first line has a fault.
-// The ID may lack its node.
-func (k *Keeper) Read(id ID, o api.LogOptions, each func(api.LogLine) error) error {
-	id, ok := k.store.find(id)
-	if !ok {
-		return ErrNoCopy
-	}
-	file, err := os.Open(k.store.path(id))
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-
-	selected, err := selectLines(file, o)
-	if err != nil {
-		k.discard(id, err)
-		return ErrNoCopy
-	}
-	if selected.hasGap {
-		fault := api.Errorf(api.LogsMissing, "only the end of the output is left, in a copy of up to 1 MiB")
-		if err := each(api.LogLine{Fault: fault}); err != nil {
-			return err
-		}
-	}
-
-	if _, err := file.Seek(0, io.SeekStart); err != nil {
-		return err
-	}
-	_, err = decode(file, filter(o, func(line api.LogLine) error {
-		selected.skip--
-		if selected.skip >= 0 {
-			return nil
-		}
-		return each(line)
-	}))
-	return err
-}
-
-// discard deletes a copy that cannot be read.
-func (k *Keeper) discard(id ID, cause error) {
-	task := api.TaskID{Job: id.Job, Index: id.Slot, Epoch: id.Epoch}
-	k.state.Log.WithError(cause).WithField("task", task).Warn("deleting a damaged copy of a task's output")
-	k.store.remove(id)
-	k.announceLoss()
 }

@@ -126,7 +126,7 @@ func (k *Keeper) captureMissing(w *world.World) {
 		id := k.idOf(container)
 		_, isStored := k.store.find(id)
 		if !isStored && !k.wasCaptured(id) && !isObsolete(w, id, w.Now) {
-			k.beginCapture(*container)
+			k.beginCapture(*container, k.fetchOrRecord)
 		}
 	}
 }

@@ -150,6 +150,14 @@ func (s *store) hasFile(id ID, size int) bool {
 	return err == nil && info.Size() == int64(size)
 }
 
+// hasCopyFrom reports whether a copy is stored that was made for the exit at the given time.
+func (s *store) hasCopyFrom(id ID, finished time.Time) bool {
+	s.lock()
+	defer s.mu.Unlock()
+	info, ok := s.files[id]
+	return ok && info.size > 0 && info.finished.Equal(finished)
+}
+
 // remove deletes a copy, if it is stored.
 func (s *store) remove(id ID) {
 	s.lock()
