@@ -57,7 +57,10 @@ type Status struct {
 
 // Over reports whether the job has failed permanently: no task is running, and none will be restarted.
 func (j Job) Over() bool {
-	return j.Status != nil && j.Status.State == JobFailed && (j.Once() || j.Status.Over)
+	if j.Status == nil || j.Status.State != JobFailed {
+		return false
+	}
+	return j.Status.Over || j.Once() && j.Status.Pending == 0 // a node of release 0.10.0 does not mark an at-most-once job
 }
 
 // Frozen reports whether tasks on an unreachable node are replaced only after that node has
@@ -73,10 +76,9 @@ func (t Task) Tried() bool { return t.State == Running && t.Serving == nil && t.
 // MayRun reports whether the task may have a container or process that can be stopped. It returns false for a task on a dead node.
 func (t Task) MayRun() bool { return !t.State.Final() && t.State != Pending && t.State != Lost }
 
-// Fails reports whether t, a task of j, has failed. If the tasks of j run at most once, a task
-// that is lost or was stopped has failed too, since it will not be replaced. So has a lost task that is over.
+// Fails reports whether t, a task of j, has failed. A task that is lost or was stopped has failed too if it is over.
 func (j Job) Fails(t Task) bool {
-	return t.State == Failed || (j.Once() || t.Over) && (t.State == Lost || t.State == Stopped)
+	return t.State == Failed || t.Over && (t.State == Lost || t.State == Stopped)
 }
 
 // endedForGood reports whether t has exited and will not be restarted automatically.
@@ -139,7 +141,7 @@ func (j Job) stateOf(c taskCounts) JobState {
 	switch {
 	case (j.Type == BatchJob || c.Over) && c.done == c.Wanted:
 		return JobComplete
-	case (j.Once() || c.Over) && c.Failed > 0 && c.Failed+c.done == c.Wanted:
+	case c.Over && c.Failed > 0 && c.Failed+c.done == c.Wanted:
 		return JobFailed
 	case c.Running+c.done == c.Wanted && c.old > 0:
 		return JobUpdating

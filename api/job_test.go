@@ -355,6 +355,25 @@ func FuzzValidate(f *testing.F) {
 
 // TestStatusOf checks that each task counts once, and that the state of the job follows from its
 // tasks.
+func TestJobIsOver(t *testing.T) {
+	for name, tt := range map[string]struct {
+		policy string
+		status api.Status
+		want   bool
+	}{
+		"retried":                        {"on-failure", api.Status{State: api.JobFailed, Failed: 1}, false},
+		"out of attempts":                {"on-failure", api.Status{State: api.JobFailed, Failed: 1, Over: true}, true},
+		"at most once, at an older node": {"no", api.Status{State: api.JobFailed, Failed: 1}, true},
+		"at most once, and a task waits": {"no", api.Status{State: api.JobFailed, Failed: 1, Pending: 1}, false},
+		"at most once, and complete":     {"no", api.Status{State: api.JobComplete, Complete: 1}, false},
+	} {
+		job := api.Job{Type: api.BatchJob, Restart: api.Restart{Policy: tt.policy}, Status: &tt.status}
+		if got := job.Over(); got != tt.want {
+			t.Errorf("%s: got %t, want %t", name, got, tt.want)
+		}
+	}
+}
+
 func TestStatusOf(t *testing.T) {
 	service := api.Job{Type: api.ServiceJob, Template: "new"}
 	batch := api.Job{Type: api.BatchJob, Template: "new"}
@@ -392,13 +411,15 @@ func TestStatusOf(t *testing.T) {
 		"one ended, one runs": {service, is(api.Complete, api.Running), api.Status{State: api.JobRunning, Wanted: 2, Running: 1}},
 		"one ended, one failed": {service, []api.Task{{State: api.Complete}, {State: api.Failed, Over: true}},
 			api.Status{State: api.JobFailed, Wanted: 2, Failed: 1, Over: true}},
-		"half complete":            {batch, is(api.Complete, api.Running), api.Status{State: api.JobRunning, Wanted: 2, Running: 1, Complete: 1}},
-		"complete":                 {batch, is(api.Complete, api.Complete), api.Status{State: api.JobComplete, Wanted: 2, Complete: 2}},
-		"complete but one":         {batch, is(api.Complete, api.Failed), api.Status{State: api.JobDegraded, Wanted: 2, Failed: 1, Complete: 1}},
-		"at most once, one failed": {once, is(api.Complete, api.Failed), api.Status{State: api.JobFailed, Wanted: 2, Failed: 1, Complete: 1}},
-		"at most once, one lost":   {once, is(api.Complete, api.Lost), api.Status{State: api.JobFailed, Wanted: 2, Failed: 1, Complete: 1}},
-		"one waits, one starts":    {batch, is(api.Pending, api.Pulling), api.Status{State: api.JobPending, Wanted: 2, Pending: 2, Waiting: 1}},
-		"at most once, one runs": {once, is(api.Running, api.Stopped),
+		"half complete":         {batch, is(api.Complete, api.Running), api.Status{State: api.JobRunning, Wanted: 2, Running: 1, Complete: 1}},
+		"complete":              {batch, is(api.Complete, api.Complete), api.Status{State: api.JobComplete, Wanted: 2, Complete: 2}},
+		"complete but one":      {batch, is(api.Complete, api.Failed), api.Status{State: api.JobDegraded, Wanted: 2, Failed: 1, Complete: 1}},
+		"one waits, one starts": {batch, is(api.Pending, api.Pulling), api.Status{State: api.JobPending, Wanted: 2, Pending: 2, Waiting: 1}},
+		"at most once, one failed": {once, append(is(api.Complete), api.Task{State: api.Failed, Over: true}),
+			api.Status{State: api.JobFailed, Wanted: 2, Failed: 1, Complete: 1, Over: true}},
+		"at most once, one lost": {once, append(is(api.Complete), api.Task{State: api.Lost, Over: true}),
+			api.Status{State: api.JobFailed, Wanted: 2, Failed: 1, Complete: 1, Over: true}},
+		"at most once, one runs": {once, append(is(api.Running), api.Task{State: api.Stopped, Over: true}),
 			api.Status{State: api.JobDegraded, Wanted: 2, Running: 1, Failed: 1}},
 	} {
 		if got := tt.job.StatusOf(slices.Values(tt.tasks)); got != tt.want {

@@ -95,7 +95,7 @@ func TestOutcome(t *testing.T) {
 			want: progress.Changing},
 		"lost": {job: api.Job{Replicas: 1}, slots: []api.Task{task(0, api.Lost, "n1")}, want: progress.Changing},
 		"lost, at most once": {job: api.Job{Type: api.BatchJob, Restart: api.Restart{Policy: "no"}, Replicas: 1},
-			slots: []api.Task{task(0, api.Lost, "n1")}, want: progress.Failed},
+			slots: []api.Task{{State: api.Lost, Over: true}}, want: progress.Failed},
 		"stopped by somebody": {job: ended, slots: []api.Task{task(0, api.Running, "n1")}, want: progress.Stopped},
 		"batch runs": {job: api.Job{Type: api.BatchJob, Replicas: 1},
 			slots: []api.Task{task(0, api.Running, "n1")}, want: progress.Changing},
