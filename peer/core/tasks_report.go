@@ -166,6 +166,7 @@ func replacesReason(report action.Report, assignment *record.Assignment) bool {
 func (t *Tasks) noteContainer(assignment *record.Assignment, container *runtime.Container, now time.Time) {
 	if container.State == runtime.Running {
 		assignment.NoteHealth(container, now)
+		assignment.Crashes.NoteStart(now)
 		assignment.AdoptOldInstance(container)
 		if !container.StartedAt.Equal(assignment.StartedAt) {
 			delete(t.stopRequests, container.ID) // the stop request applied to a previous run

@@ -103,6 +103,31 @@ func TestAlertOfCrashes(t *testing.T) {
 	}
 }
 
+// However long a task has crashed at each start, as for lack of its database, the alert clears soon after it stays up.
+func TestAlertOfCrashesEndsWithItsCause(t *testing.T) {
+	c := nodetest.NewWatched(t, 0)
+	c.AddApp(func(*api.Job) {})
+	c.AcceptApp()
+	c.Runs("")
+	c.Wait(time.Hour)
+	for crash := 1; crash <= 10; crash++ {
+		c.Wait(2 * time.Second)
+		reportApp(c, action.Report{State: api.Starting, Ended: c.Now, Reason: nodetest.SecretOutput})
+		c.Wait(time.Minute) // the restart delay
+		restartApp(c, false)
+		if crash >= 3 {
+			c.Wants(fmt.Sprint("at the start after crash ", crash), "task_crashing/app")
+		}
+	}
+
+	c.Wait(29 * time.Second)
+	c.Wants("soon after the last start", "task_crashing/app")
+	c.Wait(time.Second)
+	c.Wants("when it has stayed up")
+	restartApp(c, false)
+	c.Wants("after a reboot")
+}
+
 // TestReportsLeaveCopiesAlone has a node whose task has left with its volume, which then became a copy. What the node says of the
 // task later must not make that a volume that a task has used: orch would keep it for ever.
 func TestReportsLeaveCopiesAlone(t *testing.T) {

@@ -23,6 +23,11 @@ type Crashes struct {
 	ExitCode int  `json:"exit_code,omitempty"` // of the last crash; 0 if it is not known
 	OOM      bool `json:"oom,omitempty"`       // the last crash was for lack of memory
 
+	// RestartedAt is the task's first start after a crash. It is before Last while the task has not started since.
+	RestartedAt time.Time `json:"restarted_at,omitzero"`
+	// Uptime is how long the task has lately run between two crashes of the series. A longer run counts half as much with each crash.
+	Uptime time.Duration `json:"uptime,omitempty"`
+
 	// Relapses counts the failures that came after the task had run steadily since a crash. It outlasts a series.
 	Relapses int `json:"relapses,omitempty"`
 	// LongestGap is the longest time between a relapse and the crash before it.
@@ -50,12 +55,29 @@ func (a *Assignment) NoteCrash(now time.Time, container *runtime.Container) {
 	sinceLastCrash := now.Sub(crashes.Last).Abs()
 	if crashes.Count > 0 && sinceLastCrash <= crashGap {
 		crashes.Count++
+		crashes.Uptime = max(crashes.Uptime/2, crashes.runningFor(now))
 	} else {
 		crashes.Count = 1
+		crashes.Uptime = 0
 		crashes.First = now.UTC()
 	}
 	crashes.Last = now.UTC()
 	crashes.updateRelapses(sinceLastCrash)
+}
+
+// NoteStart records when the task first runs after a crash.
+func (c *Crashes) NoteStart(now time.Time) {
+	if c.Count > 0 && c.RestartedAt.Before(c.Last) {
+		c.RestartedAt = now.UTC()
+	}
+}
+
+// runningFor returns the time since the task's first start after its last crash, or 0 if there was none.
+func (c *Crashes) runningFor(now time.Time) time.Duration {
+	if c.RestartedAt.Before(c.Last) {
+		return 0
+	}
+	return now.Sub(c.RestartedAt)
 }
 
 // updateRelapses counts relapses: crashes of a task that seemed to have recovered. gap is the time since the previous
