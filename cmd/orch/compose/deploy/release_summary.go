@@ -43,6 +43,7 @@ type Caveat string
 const (
 	CaveatStopped  Caveat = "stopped"
 	CaveatPending  Caveat = "pending"
+	CaveatStarting Caveat = "health: starting"
 	CaveatFailed   Caveat = "failed"
 	CaveatCanaries Caveat = "canaries only"
 )
@@ -72,7 +73,7 @@ func (rl *releaseLog) summarize(ctx context.Context, c console.Client) {
 		Newest:         rl.history[0],
 		RollbackTarget: defaultRollbackTarget(rl.history),
 		Unaffected:     goodReleaseStillRuns,
-		Groups:         groupByRelease(rl.history, jobs),
+		Groups:         groupByRelease(rl.history, caveatsOf(ctx, c, rl.history[0], jobs)),
 		KeptImages:     rl.keptImages,
 		Restores:       rl.plan.restores,
 	}
@@ -94,7 +95,7 @@ func (rl *releaseLog) summarize(ctx context.Context, c console.Client) {
 
 // groupByRelease groups the services of the newest release by the release that they actually run. The releases must be
 // ordered newest first. Services that run no release form a final group with the number 0.
-func groupByRelease(releases []api.ProjectRelease, jobs []api.Job) []ServiceGroup {
+func groupByRelease(releases []api.ProjectRelease, caveats map[string]Caveat) []ServiceGroup {
 	groups := []ServiceGroup{}
 	remaining := releases[0].Services
 	for _, release := range releases {
@@ -105,13 +106,13 @@ func groupByRelease(releases []api.ProjectRelease, jobs []api.Job) []ServiceGrou
 			continue
 		}
 
-		states := statesOf(active, jobs)
+		states := statesOf(active, caveats)
 		slices.SortFunc(states, func(a, b ServiceState) int { return cmp.Compare(a.Name, b.Name) })
 		groups = append(groups, ServiceGroup{Release: release.Number, Services: states})
 	}
 
 	if len(remaining) > 0 {
-		groups = append(groups, ServiceGroup{Services: statesOf(remaining, jobs)})
+		groups = append(groups, ServiceGroup{Services: statesOf(remaining, caveats)})
 	}
 	return groups
 }
@@ -131,12 +132,32 @@ func splitByActive(services []api.ReleasedService, release api.ProjectRelease) (
 }
 
 // statesOf returns the name and caveat of each service.
-func statesOf(services []api.ReleasedService, jobs []api.Job) []ServiceState {
+func statesOf(services []api.ReleasedService, caveats map[string]Caveat) []ServiceState {
 	var states []ServiceState
 	for _, s := range services {
-		states = append(states, ServiceState{Name: s.Service.Name, Caveat: caveatOf(s.Service.Job, jobs)})
+		states = append(states, ServiceState{Name: s.Service.Name, Caveat: caveats[s.Service.Job]})
 	}
 	return states
+}
+
+// caveatsOf returns the caveats of a release's services, by job.
+func caveatsOf(ctx context.Context, c console.Client, release api.ProjectRelease, jobs []api.Job) map[string]Caveat {
+	caveats := map[string]Caveat{}
+	for _, s := range release.Services {
+		job := s.Service.Job
+		caveats[job] = caveatOf(job, jobs)
+		if caveats[job] == CaveatPending && allTasksRun(ctx, c, job) {
+			caveats[job] = CaveatStarting
+		}
+	}
+	return caveats
+}
+
+// allTasksRun reports whether the job's tasks are known to run. Its status counts them as pending until their first health check passes.
+func allTasksRun(ctx context.Context, c console.Client, job string) bool {
+	tasks, err := c.Tasks(ctx, api.TaskFilter{Job: job})
+	isDown := func(t api.Task) bool { return t.Desired != "stopped" && (!t.Runs() || t.Unknown != "") }
+	return err == nil && len(tasks) > 0 && !slices.ContainsFunc(tasks, isDown)
 }
 
 // caveatOf returns the reason why the named job is not fully running, or "" if there is none.
