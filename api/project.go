@@ -57,6 +57,7 @@ type ProjectRelease struct {
 	Commit   string            `json:"commit,omitempty"`  // the git commit that was deployed
 	Subject  string            `json:"subject,omitempty"` // the first line of that commit's message
 	BackTo   int               `json:"back_to,omitempty"` // for a rollback, the number of the target release
+	Repeat   bool              `json:"repeat,omitempty"`  // whether this is no rollback, but a deploy that equals release back_to
 	Found    bool              `json:"found,omitempty"`   // whether this records the state that a deploy found, rather than produced
 	Services []ReleasedService `json:"services"`
 	Missing  []string          `json:"missing,omitempty"` // what the release requires that is no longer available in the cluster

@@ -297,6 +297,7 @@ func (e *Edit) setOutcome(release *record.ProjectRelease, outcome api.DeployOutc
 	}
 	if sameVersions(release, previousGood) {
 		release.RollbackTo = previousGood.Number
+		release.IsRepeat = true
 	}
 }
 

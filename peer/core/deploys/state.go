@@ -205,6 +205,7 @@ func (p *Project) releaseToAPI(release *record.ProjectRelease, active map[string
 		By:       release.Deployer,
 		Commit:   release.Commit,
 		BackTo:   release.RollbackTo,
+		Repeat:   release.IsRepeat,
 		Found:    release.Deploy == "", // a baseline, which no deploy made
 		Subject:  release.Subject,
 		Services: []api.ReleasedService{},

@@ -40,6 +40,7 @@ type ProjectRelease struct {
 	Commit     string            `json:"commit,omitempty"`
 	Subject    string            `json:"subject,omitempty"`
 	RollbackTo int               `json:"back_to,omitempty"`
+	IsRepeat   bool              `json:"repeat,omitempty"` // nobody has rolled back: the deploy had the same result as release RollbackTo
 	Services   []ReleasedService `json:"services"`
 
 	Key     ProjectKey   `json:"-"`

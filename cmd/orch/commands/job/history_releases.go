@@ -97,7 +97,7 @@ func releaseChangesText(r api.ProjectRelease) string {
 	}
 	switch {
 	case r.BackTo == 0:
-	case r.BackTo == r.Number-1: // it has only created jobs again, as compose up -V does
+	case r.Repeat, r.BackTo == r.Number-1: // release 0.10.0 does not mark a repeat
 		parts = append(parts, fmt.Sprintf("same as %d", r.BackTo))
 	default:
 		parts = append(parts, fmt.Sprintf("rollback to %d", r.BackTo))

@@ -81,8 +81,8 @@ func (rl *releaseLog) summarize(ctx context.Context, c console.Client) {
 		summary.Current = current.Number
 	}
 
-	// A release that only creates its jobs again is recorded as a rollback to its predecessor, and leaves nothing to roll back.
-	if len(rl.plan.renewed) > 0 && summary.Newest.BackTo == summary.Newest.Number-1 {
+	// A release with the same result as the last good one is no rollback, and leaves nothing to undo.
+	if summary.Newest.Repeat {
 		summary.Newest.BackTo, summary.RollbackTarget = 0, 0
 	}
 
