@@ -25,6 +25,7 @@ const (
 type Keeper struct {
 	state    *state.State
 	store    *store
+	started  time.Time
 	captures chan struct{} // has a token for each log that is being read
 	wake     chan struct{} // signaled when a copy is stored
 	work     sync.WaitGroup
@@ -44,6 +45,7 @@ func New(s *state.State) *Keeper {
 	k := &Keeper{
 		state:      s,
 		store:      newStore(s.Config.Dir.File(identity.LogCopies)),
+		started:    time.Now(),
 		captures:   make(chan struct{}, maxCaptures),
 		wake:       make(chan struct{}, 1),
 		captured:   map[ID]time.Time{},
@@ -59,12 +61,16 @@ func New(s *state.State) *Keeper {
 // Copy copies the output of one of this node's exited containers. It returns when the copies are on disk, or when its waits have timed
 // out. The work then continues in the background.
 func (k *Keeper) Copy(ctx context.Context, container action.Container) {
-	// A power cut may have come between the copy and the task's report, and damaged the log.
+	// A task is reported again if a power cut has undone its report. That may have damaged the log, so an earlier copy comes first.
 	if k.store.hasCopyFrom(k.idOf(&container), container.FinishedAt) {
 		return
 	}
+	source := k.record
+	if container.FinishedAt.Before(k.started) {
+		source = k.fetchOrRecord
+	}
 
-	stored, done := k.beginCapture(container, k.record)
+	stored, done := k.beginCapture(container, source)
 	await(ctx, stored, maxStoreWait)
 	await(ctx, done, maxSendWait)
 }
