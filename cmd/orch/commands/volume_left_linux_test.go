@@ -40,7 +40,7 @@ func (r anonymousRig) wantNothingLeft() {
 }
 
 // mayScale is a key that makes a service's only task continue without its anonymous volumes, as one of several would.
-const mayScale = "x-orch-autoscale: {max: 2, cpu: 1}, "
+const mayScale = "x-orch-autoscale: {max: 9, cpu: 1}, "
 
 // deployOnFirst runs shop-db on n0. Only n1 can replace it.
 func (r anonymousRig) deployOnFirst(service string) {

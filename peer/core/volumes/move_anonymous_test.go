@@ -20,11 +20,11 @@ func TestMoveWithoutAnonymousDatabase(t *testing.T) {
 		target   api.NodeID
 		wantNode api.NodeID // "" if the record stays as it is
 	}{
-		"to another node":       {image: "postgres", target: "b", wantNode: "b"},
-		"to any node":           {image: "postgres", wantNode: "a"},
-		"to the database":       {image: "postgres", target: "a"},
-		"its node is up":        {image: "postgres", isUp: true, target: "b"},
-		"not a database server": {image: "web", target: "b"},
+		"to another node":   {image: "postgres", target: "b", wantNode: "b"},
+		"to any node":       {image: "postgres", wantNode: "a"},
+		"to the database":   {image: "postgres", target: "a"},
+		"its node is up":    {image: "postgres", isUp: true, target: "b"},
+		"a task that heals": {image: "web", target: "b"},
 	} {
 		now := time.Unix(10, 0)
 		p := &Planner{index: index.New("b", now, nil, testkit.Quiet())}
@@ -36,6 +36,7 @@ func TestMoveWithoutAnonymousDatabase(t *testing.T) {
 		stamp := gossip.Stamp{Major: 7, Minor: 1, Writer: "w"}
 		job := &record.Job{Spec: api.NewJob(), Stamp: stamp}
 		job.Spec.Name, job.Spec.Image = "db", tt.image
+		job.Spec.Replicas = 2 // a single task would wait for any data
 		apply(job.Record(now))
 		set := &record.AnonymousSet{
 			Key: job.Slot(0).PinKey(), Node: "a", Engine: "engine", Incarnation: job.Incarnation(), Stamp: stamp,

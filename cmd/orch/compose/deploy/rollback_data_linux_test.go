@@ -169,19 +169,17 @@ func TestRollbackSplitsNoServicesThatShareAnImage(t *testing.T) {
 		h.wantService("web", "app:1 shop_new:/uploads")
 		h.wantService("worker", "app:1")
 
-		// An atomic deploy takes the uploads for data only if the image declares them.
+		// An atomic deploy keeps a new image only if that has written to the uploads.
 		h.services(version("2", "app:bad")...)
 		h.want("deploy --atomic", exit.Failed)
 		h.wantService("web", "app:1 shop_new:/uploads")
 		h.wantService("worker", "app:1")
 
-		h.Play(func(s runtime.Spec) (b fake.Behaviour) {
+		h.Nodes[0].Volumes.Started = func(_ string, s runtime.Spec, mounts []peertest.Mount) {
 			if s.Labels.Job == "shop-web" {
-				b.AnonymousPaths = []string{"/uploads"}
+				testkit.Write(t, filepath.Join(mounts[0].Dir, "converted"), "")
 			}
-			b.Ends, b.ExitCode = s.Image == "app:bad", 1
-			return b
-		})
+		}
 		h.services(version("3", "app:bad")...)
 		h.want("deploy --atomic", exit.Failed, "warning: worker is not rolled back and keeps app:3")
 		h.wantService("web", "app:3 shop_new:/uploads")
