@@ -151,7 +151,8 @@ var projectVolumes = []string{"shop_store", "shop_logs", "shop_uploads"}
 var projectAnonymous = []string{"shop-db_anon", "shop-kv_anon"}
 
 // volumesOfDown returns the volumes that orch compose down --volumes may delete, and those that it must delete unless another job
-// uses them. A mounted directory is never among them, and neither is a volume that only a one-off command has named.
+// uses them. A mounted directory is never among them, and neither is a volume that only a one-off command has named, or that a
+// service of the file besides the named one mounts.
 func (y *year) volumesOfDown(c *call) (may, must []string) {
 	whole, byName := c.service() == "", c.composeFile() == ""
 	jobs := c.jobsIn(c.before)
@@ -160,6 +161,11 @@ func (y *year) volumesOfDown(c *call) (may, must []string) {
 		inFile := slices.ContainsFunc(c.services(), func(service string) bool { return has(c.file.layoutOf(service)) })
 		inJob := slices.ContainsFunc(jobs, func(j api.Job) bool { return j.Mounts(volume) })
 		earlier := slices.ContainsFunc(y.layouts["shop-"+c.service()], func(a asked) bool { return has(a.layout) })
+
+		isOtherUser := func(service string) bool { return service != c.service() && has(c.file.layoutOf(service)) }
+		if !whole && slices.ContainsFunc(slices.Collect(maps.Keys(c.file.Services)), isOtherUser) {
+			continue
+		}
 
 		if inFile || byName && (inJob || whole) { // as with Docker, a volume that the file no longer has stays
 			must = append(must, volume)
@@ -258,5 +264,16 @@ func TestComposeFollowsAFailover(t *testing.T) {
 		y.do("m1: orch compose up -d %s", ofShop).want(0)
 		y.wantOn("shop-db", to)
 		y.do("m1: orch compose down --volumes %s", ofShop).want(0)
+	})
+}
+
+func TestDownOfOneServiceKeepsASharedVolume(t *testing.T) {
+	inYear(t, setup{machines: 2}, func(y *year) {
+		y.do(`compose shop {services: {db: {image: "db:1", volumes: ["store:/store"]}, ` +
+			`web: {image: "web:1", volumes: ["store:/store:ro"]}}, volumes: {store: {}}}`)
+		y.do("m1: orch compose up -d %s", ofShop).want(0)
+		y.do("m1: orch compose down db %s", ofShop).want(0)
+		y.do("m1: orch compose down web --volumes %s", ofShop).want(0, "shop_store is kept")
+		y.do("m1: orch compose up -d %s", ofShop).want(0)
 	})
 }

@@ -41,7 +41,8 @@ With -p and no -f, every volume created for the project is deleted. On a termina
 confirm. Deleted volumes can be restored for 24 hours: see orch volume restore.
 
 These are never deleted: external and adopted volumes, volumes of other projects or from orch volume
-create, mounted directories, and anything that other jobs use.`,
+create, mounted directories, and anything that other jobs use. With SERVICE, a volume is also kept if
+another service of the file mounts it, even one that is down or in an inactive profile.`,
 		Example: "  orch compose down\n  orch compose down -v --remove-orphans",
 	}
 	f := cmd.Flags()
@@ -148,6 +149,11 @@ func (d *down) deleteData(sc *script, p *project, services []string, jobs []api.
 	for _, v := range removal.Decide(p.volumes) {
 		switch v.Fate {
 		case preview.Deleted:
+			if others := p.otherUsersOf(v.Name, services); len(others) > 0 {
+				sc.report().Warnf("volume %s is kept: the Compose file also gives it to %s. To delete it: orch volume rm %[1]s",
+					v.Name, strings.Join(others, ", "))
+				continue
+			}
 			volumes = append(volumes, v.Name)
 			sc.results = append(sc.results, p.describeRemoval(v.Name))
 		case preview.KeptExternal, preview.KeptDirectory: // nobody expects down to delete these
@@ -176,6 +182,14 @@ func (d *down) deleteData(sc *script, p *project, services []string, jobs []api.
 		})
 		sc.add(removeSecretsStep{}, output.Texts(secrets, func(s api.Secret) string { return s.Name }))
 	}
+}
+
+// otherUsersOf returns the services of the files that mount a volume, besides the named ones. No name stands for all services.
+func (p *project) otherUsersOf(volume string, named []string) []string {
+	if p.file == nil {
+		return nil
+	}
+	return filter(p.file.UsersOf(volume), func(service string) bool { return !cli.Matches(named, service) })
 }
 
 // otherOrigins lists where the named volumes and the jobs of p were deployed from, if that is not the command's own directory.

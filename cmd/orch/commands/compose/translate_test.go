@@ -3,6 +3,7 @@ package compose_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -287,6 +288,31 @@ func TestTranslation(t *testing.T) {
 		failed := strings.Contains(said, "error:") && want.says == ""
 		if lines != want.lines || !strings.Contains(said, want.says) || failed {
 			t.Errorf("%s:\ngot  %q and %q\nwant %q and %q", want.line, lines, said, want.lines, want.says)
+		}
+	}
+}
+
+func TestDownKeepsTheVolumesOfOtherServices(t *testing.T) {
+	const file = "services:\n  backup: {image: x, volumes: [data:/d, notes:/n], pre_start: [{command: x}]}\n%s\nvolumes: {data: , notes: }"
+	enterShop(t)
+	for _, other := range []string{
+		"  db: {image: x, volumes: [data:/d]}",
+		"  db: {image: x, profiles: [p], volumes: ['data:/d:ro']}",
+		"  db: {image: x, volumes: ['data@copy:/d:ro']}",
+		"  db: {image: x, pre_start: [{command: x, volumes: [data:/d]}]}",
+		"  db: {image: x, profiles: [p], pre_start: [{command: x, volumes: [data:/d]}]}",
+		"jobs: {db: {image: x, volumes: [data:/d], triggers: {manual: true}}}",
+	} {
+		testkit.Write(t, "compose.yaml", fmt.Sprintf(file, other))
+
+		got, _, said := call{removed, "down -v backup", ""}.run(t)
+		if want := "volume rm shop_notes"; got != want || !strings.Contains(said, "the Compose file also gives it to db.") {
+			t.Errorf("%s: got %q and %q, want %q and that shop_data is kept for db", other, got, said, want)
+		}
+
+		got, _, said = call{removed, "down -v", ""}.run(t)
+		if want := "volume rm shop_data shop_notes"; !strings.HasPrefix(got, want) {
+			t.Errorf("%s: got %q and %q for the whole project, want %q", other, got, said, want)
 		}
 	}
 }
