@@ -176,8 +176,8 @@ func (p part) mountDistributed(at []string, m bindMount, readOnly bool) bool {
 	if !isTimeZoneFile(m.source) {
 		there, _ := p.onNode(m.source) // a path that the node cannot have is refused if it has to be mounted
 		p.made.Copies = append(p.made.Copies, Copy{
-			Name: shorten(m.source), Path: there, ReadOnly: readOnly,
-			bindMount: m, at: at, isDir: h.isDir, isScratch: writable, files: files,
+			Name: shorten(m.source), Path: there, ReadOnly: readOnly, IsEmpty: h.isDir && isEmpty(m.source),
+			bindMount: m, at: at, isDir: h.isDir, isOutside: p.isOutside(m.source), isScratch: writable, files: files,
 		})
 		p.made.labelCopies()
 	}
@@ -202,16 +202,24 @@ type Copy struct {
 	Name     string // its path from this directory
 	Path     string // the path that a mount would have on the project's node
 	ReadOnly bool   // the Compose file marks the mount as read-only
+	IsEmpty  bool   // it is a directory without files
 
 	bindMount
 	at        []string // the path of the mount in the Compose file
 	isDir     bool
+	isOutside bool     // it is not in the project's directory
 	isScratch bool     // tasks can change the copy, and lose the changes
 	files     []string // the paths in the container of its files, if they are configs
 }
 
 // Target returns where tasks have the copy.
 func (c Copy) Target() string { return c.target }
+
+// Source returns the path of the original on this machine.
+func (c Copy) Source() string { return c.source }
+
+// IsDir reports whether the original is a directory.
+func (c Copy) IsDir() bool { return c.isDir }
 
 // IsIn reports whether the tasks of job have a copy in the place of c.
 func (c Copy) IsIn(job api.Job) bool {

@@ -87,7 +87,7 @@ var keys = []key{
 	honoured("services.volumes", "a task runs only where its data is").becomes("copies", "scratch"),
 	honoured("services.volumes.type", "`volume`, `bind` and `tmpfs`; others are refused"),
 	honoured("services.volumes.source",
-		"files are copied to all nodes, and so are relative directories that are mounted read-only, up to 1 GiB each. Up to 16 private files in such a directory, such as keys, are copied as secrets. Other directories pin the service to this host. So does a writable file that looks like data: it is empty, is not text, is larger than 500 KiB, or only its owner can read it"),
+		"the project's files are [copied](compose.md#volumes-and-bind-mounts) to all nodes, and so are its directories that are mounted read-only and not empty, up to 1 GiB each. Up to 16 private files in such a directory, such as keys, are copied as secrets. Other paths pin the service to this host. So does a writable file that looks like data: it is empty, is not text, is larger than 500 KiB, or only its owner can read it"),
 	honoured("services.volumes.target", ""),
 	honoured("services.volumes.read_only", ""),
 	needless("services.volumes.consistency", "Docker on Linux ignores it too"),

@@ -56,6 +56,7 @@ type Service struct {
 	Adopts    []api.Volume       // named volumes that this machine has, while the cluster does not know them yet
 	Trees     []Tree             // files and directories that the other machines get as images
 	Copies    []Copy             // the mounts that are replaced by Trees or by configs
+	NewLive   []Copy             // what it mounts in place of a copy because the host may change it, unless the deployed job does too
 	Finds     []string           // the services whose containers it looks for on its own machine, as a proxy does
 	Platform  string             // of the machines that can run it, as the file has it; "" means all
 
@@ -115,7 +116,7 @@ type maker struct {
 	plan       Plan
 	deployed   Deployed
 	migratable map[string]api.Volume // the named volumes that replace bind mounts, by their directory; see findMigratable
-	spellings  map[string]spelling   // see [Project.pathSpellings]; nil without a NodeDir
+	spellings  map[string]spelling   // see [Project.pathSpellings]; nil without a NodeDir or a Site
 	building   []string              // the services that contextImage is adding as builders
 }
 

@@ -12,8 +12,8 @@ import (
 )
 
 // One path is one place. Its content only says whether a path can be sent as a copy, see [Project.findDistributed]. It is mounted all
-// the same if a service writes there, see [writer], or if the deployed job mounts it. So the decision does not change with what a
-// program has written, nor with the profiles of a command.
+// the same if a service writes there, see [writer], if the host may do so, see [part.isLive], or if the deployed job mounts it. So the
+// decision does not change with what a program has written, nor with the profiles of a command.
 
 // Deployed is what the cluster knows about the mounts and ports of a project.
 type Deployed struct {
@@ -21,6 +21,7 @@ type Deployed struct {
 	Data      map[string]string  // by the path of a file on the node: the job that has kept data in it, and may be removed by now
 	InNodeDir bool               // the project's directory on this machine is its node directory, although nothing names it
 	OneOff    bool               // the plan is for a one-off command, and replaces no job
+	Site      *Site              // nil if it is unknown; the plan then has a copy wherever [Copy.MayBeLive]
 
 	Others   []api.Job             // the jobs outside the project, if it publishes ports
 	InDocker map[string]PortPolicy // by name: its external networks that exist in Docker and restrict ports
@@ -34,6 +35,7 @@ type keptMount struct {
 	volume  api.Volume // the named volume that stands for the directory; zero for a bind mount
 	scratch bool       // tasks can write to it, but it holds no data
 	byPast  bool       // only an earlier deploy makes it a mount, so the files do not show the reason
+	newLive bool       // the host may change the original, and the deployed job does not mount it yet
 }
 
 // keepMounts replaces the copies in the plan that have to be mounts.
@@ -87,29 +89,41 @@ func (p part) mountFor(c Copy, writers []writer) (k keptMount, ok bool) {
 	at := p.locate(c.Path)
 	w, isWritten := writerOf(writers, at, c.isDir)
 	stored, isStored := p.storedMount(c)
+	isLive := p.isLive(c)
+	mayChange := isWritten || isLive
 	switch {
-	case !isStored && (!isWritten || p.staysCopy(c, w)):
+	case !isStored && (!mayChange || p.staysCopy(c, w)):
 		return k, false
-	case !isWritten && c.ReadOnly && !stored.Named() && p.beginsToMove():
+	case !mayChange && c.ReadOnly && !stored.Named() && p.beginsToMove():
 		return k, false // no task can have changed the original, and the user has asked for a service that can run elsewhere
 	}
 
 	isSamePath := isWritten && w.at.is(at)
-	k.byPast = !isWritten || isSamePath && !c.ReadOnly
-	if isStored && !stored.ReadOnly {
-		k.scratch = !c.ReadOnly && !slices.Contains(p.storedJob().Data(), stored.Source)
-	} else {
-		k.scratch = !c.ReadOnly && !isSamePath
-	}
+	k.byPast = !isLive && (!isWritten || isSamePath && !c.ReadOnly)
+	k.scratch = !c.ReadOnly && !p.holdsData(stored, isSamePath)
 
 	k.volume = p.volumeFor(c, w, stored)
-	if !k.volume.Named() {
+	switch {
+	case k.volume.Named():
+	case isLive && !isWritten:
+		k.newLive = !isStored
+		p.checkLivePin(c, isStored)
+	default:
 		p.checkMoves(c, w, isStored)
 	}
 	return k, true
 }
 
-// staysCopy reports whether c, which the deployed job does not mount, stays a copy although w writes there. If so, it warns.
+// holdsData reports whether a writable mount in place of a copy has data. Stored is the mount of the deployed job, and may be zero.
+func (p part) holdsData(stored api.Volume, hasWriter bool) bool {
+	if stored.Source != "" && !stored.ReadOnly {
+		return slices.Contains(p.storedJob().Data(), stored.Source)
+	}
+	return hasWriter
+}
+
+// staysCopy reports whether c, which the deployed job does not mount, stays a copy although it may change. If so, it warns. W is its
+// writer, and may be zero.
 func (p part) staysCopy(c Copy, w writer) bool {
 	switch {
 	case p.hasRunWith(c):
@@ -186,7 +200,7 @@ func (p part) warnOfPastMounts(kept map[string]keptMount) {
 	for _, c := range p.made.Copies {
 		if k := kept[c.target]; k.byPast && !k.volume.Named() {
 			p.warn(c.at, "%s stays mounted, as in the last deploy, and is not uploaded; to upload a copy, "+
-				"add :ro and deploy again after running: orch rm %s", c.Name, p.owner().Job.Name)
+				"mount it with :ro and deploy again after running: orch rm %s", c.Name, p.owner().Job.Name)
 		}
 	}
 }
@@ -219,6 +233,7 @@ func (p part) mountKept(c Copy, k keptMount) {
 	}
 	v.Target, v.ReadOnly = c.target, c.ReadOnly
 	p.made.replaceCopy(c, v, k.scratch)
+	p.noteLive(c, k.newLive)
 
 	if v.Named() {
 		p.made.Adopts = append(p.made.Adopts, v)

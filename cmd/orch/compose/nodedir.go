@@ -65,14 +65,14 @@ func (p *Project) NodeDir() (NodeDir, error) {
 	return ParseNodeDir(p.nodeDir)
 }
 
-// useNodeDir sets the NodeDir of the plan, and prepares [maker.onNode].
+// useNodeDir sets the NodeDir of the plan, and prepares [maker.onNode] and [maker.isRelative].
 func (m *maker) useNodeDir() {
 	var err error
 	m.plan.NodeDir, err = m.NodeDir()
 	if err != nil {
 		m.refuse([]string{NodeDirKey}, "%s", err)
 	}
-	if m.plan.NodeDir.Node != "" {
+	if m.plan.NodeDir.Node != "" || m.deployed.Site != nil {
 		m.spellings = m.pathSpellings()
 	}
 }
@@ -96,8 +96,8 @@ func (m *maker) onNode(local string) (_ string, ok bool) {
 func (p part) pathOnNode(at []string, local string) string {
 	there, ok := p.onNode(local)
 	if !ok {
-		p.refuse(at, "cannot expand ~ on %s; use an absolute path on that node, or a path that starts with ./",
-			p.plan.NodeDir.Node)
+		p.refuse(at, "cannot expand ~ on %s; replace %s with an absolute path on that node, or a path that starts with ./",
+			p.plan.NodeDir.Node, local)
 	}
 	if there != local {
 		p.made.Originals = append(p.made.Originals, Original{Here: local, There: there})
@@ -125,7 +125,8 @@ func (p part) deviceOnNode(key string, options types.Options) types.Options {
 type spelling int
 
 const (
-	fromRoot spelling = iota + 1
+	fromVariable spelling = iota + 1 // one with an absolute path
+	fromRoot
 	fromHome
 	fromProject
 )
@@ -151,6 +152,8 @@ func (p *Project) pathSpellings() map[string]spelling {
 			for _, base := range []string{p.WorkingDir, dir} {
 				note(absolute(base, source), fromProject)
 			}
+		case path.IsAbs(source):
+			note(source, fromVariable)
 		}
 	}
 	for _, name := range slices.Concat(p.ComposeFiles, sorted(p.others)) {

@@ -54,16 +54,17 @@ takes precedence over a service of the same name. Flags such as --scale and --bu
 
 Each service becomes a job: web in the project shop is the job shop-web. In the project directory,
 other commands also accept the service name: orch logs web. Services reach each other by name, and
-their ports are published on every node. Locally built images, mounted files and read-only
-directories are copied to the nodes. Any other bind mount pins the service to this host, which must
-allow it (orch start --allow host-mounts).
+their ports are published on every node. Locally built images are copied to the nodes, as are mounted
+files and read-only directories with files, if they are in the project's directory or git repository.
+Any other bind mount pins the service to this host, which must allow it (orch start --allow
+host-mounts).
 
 To deploy such a service from a laptop or CI, specify a project directory on a node: add
 x-orch-node-directory: n1:/srv/shop at the top of the file, or pass --node-directory every time.
 ./data then means /srv/shop/data on n1, ../logs means /srv/logs, and absolute paths refer to n1.
-Missing directories are created empty: only files and read-only directories are uploaded. The deploy
-is refused if an empty directory would replace a service's current one. Uploading locally built
-images requires an admin token.
+Missing directories are created empty: only the project's files and read-only directories are
+uploaded. The deploy is refused if an empty directory would replace a service's current one.
+Uploading locally built images requires an admin token.
 
 Deploying again applies changes, starts stopped services and retries failed ones. Unsupported
 settings are reported with their line numbers. If the project would not work, nothing is changed.

@@ -102,8 +102,14 @@ func (pc *placer) wrongHostError(ctx context.Context, c console.Client, s *compo
 	if len(s.Adopts) > 0 {
 		need = fmt.Sprintf("start on this host, which has directory %s of its volume %s", s.Adopts[0].Directory(), s.Adopts[0].Source)
 	}
-	return api.Errorf(api.Invalid, "%s must %s, but the connected node, %s, is a different host", s.Name, need, pc.site.connected.Name).
-		WithHint("for code or configuration, add :ro to all mounts of the directory to upload its files to the nodes. For data, "+
+
+	toUpload := "for code or configuration, add :ro to all mounts of the directory to upload its files to the nodes"
+	if len(s.NewLive) > 0 {
+		toUpload = compose.HintCopy
+	}
+	return api.Errorf(api.Invalid, "%s must %s, but the connected node, %s, is a different host%s",
+		s.Name, need, pc.site.connected.Name, whyLive(*s)).
+		WithHint(toUpload+". For data, "+
 			"use a named volume, or a directory on a node (initially empty): add %s: %s at the top of the Compose file, "+
 			"or use --node-directory %[2]s. Alternatively, deploy from a node",
 			compose.NodeDirKey, pc.likelyNodeDir(ctx, c, s))
