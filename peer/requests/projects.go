@@ -85,6 +85,10 @@ func (rq *Requests) LockProject(ctx context.Context, project string, r api.LockR
 	}
 
 	err = rq.editProject(ctx, project, request)
+	if err == nil && r.Action == api.LockGiveUp {
+		return lock, rq.awaitRemovals(ctx, project)
+	}
+
 	isOrdered := consistency.ReportOf(ctx).Outcome().Unordered == ""
 	if err != nil || isOrdered || r.Action != api.LockTake || !lock.Granted {
 		return lock, err
@@ -95,6 +99,22 @@ func (rq *Requests) LockProject(ctx context.Context, project string, r api.LockR
 	r.Action = api.LockRenew
 	err = rq.editProject(ctx, project, request)
 	return lock, err
+}
+
+// awaitRemovals waits until some disk has the removals of a project's jobs, volumes and secrets, or fails with [api.NotStored]. They are
+// missing from all lists by then, so a client that repeats the removal of a project has no name to ask for.
+func (rq *Requests) awaitRemovals(ctx context.Context, project string) error {
+	var parts, removed gossip.Topic
+	for _, kind := range []string{record.JobPrefix, record.VolumePrefix, record.SecretPrefix} {
+		parts.Prefixes = append(parts.Prefixes, kind+project+"-", kind+project+"_")
+	}
+
+	for _, r := range rq.state.Table.UnwrittenRecords(parts) {
+		if r.Removed {
+			removed.Keys = append(removed.Keys, r.Key)
+		}
+	}
+	return rq.state.AwaitStored(ctx, removed)
 }
 
 // propagationTime is how long a competing grant of a project's lock may take to arrive.

@@ -3,6 +3,7 @@ package compose
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"maps"
 	"slices"
@@ -65,6 +66,9 @@ another service of the file mounts it, even one that is down or in an inactive p
 		if err != nil {
 			return err
 		}
+		if err := s.confirmRemoved(cmd, p, sc); err != nil {
+			return err
+		}
 
 		// Whoever can still decide against the deletion learns now whether it is final.
 		asks := sc.question != "" && s.env.IsTerminal(s.env.Stdin)
@@ -85,6 +89,21 @@ another service of the file mounts it, even one that is down or in an inactive p
 			}
 		}
 		return s.play(cmd.Context(), cmd, sc)
+	})
+}
+
+// confirmRemoved fails if a script has nothing to remove, but an earlier removal in the project is on no disk yet.
+func (s *session) confirmRemoved(cmd *cobra.Command, p *project, sc script) error {
+	if len(sc.steps) > 0 || s.dryRun {
+		return nil
+	}
+
+	// The unlock of a deploy that does not exist changes nothing, and waits for the project's removals.
+	return cli.WithTimeout(s.env, cmd, func(ctx context.Context, c console.Client) error {
+		if _, err := c.LockProject(ctx, p.name, api.LockRequest{Deploy: rand.Text(), Action: api.LockGiveUp}); err != nil {
+			return fmt.Errorf("cannot confirm the removal in project %s: %w", p.name, err)
+		}
+		return nil
 	})
 }
 
@@ -309,7 +328,12 @@ anonymous volumes, which can be restored for 24 hours: see orch volume restore.`
 				return script{}, err
 			}
 		}
-		return r.translate(p, services)
+
+		sc, err := r.translate(p, services)
+		if err != nil {
+			return sc, err
+		}
+		return sc, s.confirmRemoved(cmd, p, sc)
 	})
 }
 

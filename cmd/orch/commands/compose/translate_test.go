@@ -62,6 +62,9 @@ func (c *cluster) DeletedVolumes(context.Context) (api.DeletedVolumes, error) {
 func (c *cluster) PlanVolumeDeletion(context.Context, string) ([]api.VolumeDeletion, error) {
 	return nil, nil
 }
+func (c *cluster) LockProject(context.Context, string, api.LockRequest) (api.ProjectLock, error) {
+	return api.ProjectLock{}, nil
+}
 func (c *cluster) Node(context.Context, string) (api.Node, error) { return api.Node{Self: true}, nil }
 
 func (c *cluster) Jobs(context.Context) ([]api.Job, error)           { return slices.Clone(c.jobs), nil }
