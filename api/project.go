@@ -23,7 +23,8 @@ const ProjectLockTime = 25 * time.Second
 type Deployer interface {
 	// ProjectReleases lists the releases of a project, newest first. The list is empty if there is no such project.
 	ProjectReleases(ctx context.Context, project string, q ReleaseQuery) ([]ProjectRelease, error)
-	// LockProject acquires, renews or releases a project lock. It does not wait if another deploy holds the lock.
+	// LockProject acquires, renews or releases a project lock. It does not wait if another deploy holds the lock. An unlock fails
+	// with NotStored while the removal of one of the project's jobs, volumes or secrets is on no disk.
 	LockProject(ctx context.Context, project string, r LockRequest) (ProjectLock, error)
 	// BeginRelease begins the next release of a project. It fails with Stale unless the deploy holds the lock.
 	BeginRelease(ctx context.Context, project string, b ReleaseBegin) (ProjectRelease, error)

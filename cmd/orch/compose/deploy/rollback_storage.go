@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/cmd/orch/compose"
 	"github.com/exitae337/orchestergo/cmd/orch/compose/deploy/placement"
 )
 
@@ -17,6 +18,7 @@ import (
 // the old code on the newest data. Two optional arguments help to recognize data: imageData lists the image's VOLUME paths,
 // and writers are the jobs that may write to what this job only reads.
 func withStorageOf(current, old api.Job, imageData []string, writers []api.Job) api.Job {
+	old = compose.WithLiveMounts(current, old)
 	merger := mountMerger{current: current, old: old, imageData: imageData, writers: writers}
 	job := withMounts(old, merger.merge(), current, old)
 	keepPlacement(&job, current, old)
