@@ -26,10 +26,13 @@ func (e *Editor) hasCompleted(job *record.Job) bool {
 	return job.Replicas() > 0
 }
 
-// ignoresRotatedSecrets reports whether a batch job keeps its versions of secrets when it gets a client's spec, because newer ones would
-// make it start over. An unfinished job that is sent again unchanged does get the current values.
+// ignoresRotatedSecrets reports whether a batch job or a completed service keeps its versions of secrets when it gets a client's spec,
+// because newer ones would make it start over. An unfinished job that is sent again unchanged does get the current values.
 func (e *Editor) ignoresRotatedSecrets(old *record.Job, spec api.Job) bool {
-	if !old.Lifecycle().HasOneRun() || spec.Schedule != "" || len(spec.Secrets) != len(old.Spec.Secrets) {
+	if old.Lifecycle().Scheduled || spec.Schedule != "" {
+		return false
+	}
+	if len(spec.Secrets) == 0 || len(spec.Secrets) != len(old.Spec.Secrets) {
 		return false
 	}
 
@@ -40,7 +43,29 @@ func (e *Editor) ignoresRotatedSecrets(old *record.Job, spec api.Job) bool {
 			spec.Secrets[i].Version = oldSecret.Version
 		}
 	}
-	return old.Spec.ChangesOnlyScheduling(spec) || old.Spec.SameWork(spec) && e.hasCompleted(old)
+	continuesRun := old.Lifecycle().Batch && old.Spec.ChangesOnlyScheduling(spec)
+	return continuesRun || old.Spec.SameWork(spec) && e.hasCompleted(old)
+}
+
+// keepSecretVersions gives the spec the old spec's versions of the same secrets, unless it runs other work anyway, such as a newer image.
+func keepSecretVersions(spec, old *api.Job) {
+	kept := *spec
+	kept.Secrets = slices.Clone(spec.Secrets)
+	for i := range kept.Secrets {
+		kept.Secrets[i].Version = old.Secrets[i].Version
+	}
+	if old.SameWork(kept) {
+		*spec = kept
+	}
+}
+
+// renewSecrets gives a service that a user restarts the values that were set while it kept its secrets.
+func (e *Editor) renewSecrets(old, next *record.Job) {
+	current := e.Index.CurrentSecrets(&old.Spec)
+	if !old.Lifecycle().Batch && !slices.Equal(current, old.Spec.Secrets) && e.Index.KeepsSecrets(old) {
+		next.Spec.Secrets = current
+		next.Previous = old.PublicSpec()
+	}
 }
 
 // continueRun adapts the current run of a batch job to the spec of its next version.

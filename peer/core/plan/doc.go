@@ -51,5 +51,6 @@
 // An update with canaries pauses once the canaries run. The other slots stay on the previous version. See [record.Job.KeepsStableVersion].
 //
 // When a secret gets a new value, the coordinator writes the new version of the secret into the jobs that use it, see
-// [FollowSecrets]. Their tasks are then replaced as after any other change, so there is only one way to update tasks.
+// [FollowSecrets]. Their tasks are then replaced as after any other change, so there is only one way to update tasks. A job whose
+// work that would repeat gets the value when a user starts it again.
 package plan

@@ -103,15 +103,10 @@ func FollowSecrets(w *world.World) []action.Action {
 	return actions
 }
 
-// hasStaleSecrets reports whether the job should be updated to the current values of its secrets. Batch jobs are never
-// updated.
+// hasStaleSecrets reports whether the job should be updated to the current values of its secrets.
 func hasStaleSecrets(w *world.World, job *record.Job) bool {
-	if job.Lifecycle().Batch {
-		return false
-	}
-
 	current := w.Index.CurrentSecrets(&job.Spec)
-	if slices.Equal(current, job.Spec.Secrets) {
+	if slices.Equal(current, job.Spec.Secrets) || w.Index.KeepsSecrets(job) {
 		return false
 	}
 

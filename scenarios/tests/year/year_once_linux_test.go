@@ -45,13 +45,11 @@ func (y *year) noteOverwriter(c *container) {
 	})
 }
 
-// mayRun reports whether c asks for a run of a one-time service. The rollback of a project does not.
+// mayRun reports whether c asks for a run of a one-time service. Neither the rollback of a project nor a new secret does.
 func (c *call) mayRun(job string) bool {
 	switch {
 	case c.mayDeploy():
 		return slices.ContainsFunc(c.services(), func(service string) bool { return "shop-"+service == job })
-	case c.verb == "secret create", c.verb == "secret set":
-		return len(c.before.job(job).Secrets) > 0
 	case c.verb == "rollback":
 		return c.operand(0) == job
 	}

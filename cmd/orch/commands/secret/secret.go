@@ -51,7 +51,8 @@ func newSecretSetCommand(env *console.Env) *cobra.Command {
 		Use:   "set SECRET [FILE|-]",
 		Short: "Replace the value of a secret",
 		Long: `Replace the value of a secret with a file or standard input, or create the secret. The tasks that
-use it are replaced in a rolling update. The old value cannot be restored.`,
+use it are replaced in a rolling update. Batch jobs, one-time services and services that have
+completed get it at their next run. The old value cannot be restored.`,
 		Example: "  orch secret set site.conf ./nginx.conf",
 	})
 }

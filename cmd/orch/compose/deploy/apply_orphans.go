@@ -104,8 +104,8 @@ func (a *applier) stopAdded(ctx context.Context, c console.Client, names []strin
 	return nil
 }
 
-// stopFailing stops each of the given migration jobs that has failed and would be retried. Otherwise a retry could succeed after the
-// rollback, while the earlier release is running.
+// stopFailing stops each of the given migration jobs that has failed. Otherwise a retry could succeed after the rollback, while the
+// earlier release is running, or an alert would advise running the migration again.
 func (a *applier) stopFailing(ctx context.Context, c console.Client, migrations []string) error {
 	for _, name := range migrations {
 		status, err := progress.StatusOf(ctx, c, name)
@@ -115,7 +115,7 @@ func (a *applier) stopFailing(ctx context.Context, c console.Client, migrations 
 		if err != nil {
 			return err
 		}
-		if !willBeRetried(status) {
+		if !hasFailed(status) {
 			continue
 		}
 
@@ -127,10 +127,10 @@ func (a *applier) stopFailing(ctx context.Context, c console.Client, migrations 
 	return nil
 }
 
-// willBeRetried reports whether the job has failed and the cluster keeps restarting it.
-func willBeRetried(status progress.Status) bool {
+// hasFailed reports whether the job has failed for good, or the cluster keeps restarting it.
+func hasFailed(status progress.Status) bool {
 	if hasEndedForGood(status.Job) {
-		return false
+		return !isComplete(status.Job)
 	}
 	for _, task := range status.Tasks {
 		if task.MayRun() && task.RecentRestarts > 0 {

@@ -142,7 +142,7 @@ type (
 		Release int
 	}
 
-	// MigrationStopped means that a rollback has stopped a failed migration, which would have been retried.
+	// MigrationStopped means that a rollback has stopped a failed migration.
 	MigrationStopped struct{ Job string }
 
 	// StoppedForDataCheck means that a failed atomic deploy has stopped a service, so that the nodes can check its data.

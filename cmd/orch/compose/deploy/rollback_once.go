@@ -47,7 +47,11 @@ func (f rollbackFacts) kindOf(s api.ReleasedService) serviceKind {
 	if isMigrationIn(f.history.target(), s) {
 		return oneTime // another service waits for it to complete
 	}
-	if len(spec.Ports) > 0 || len(spec.Domains) > 0 {
+
+	// A server can exit with 0 too, so one such exit does not make it a one-time service.
+	alwaysCompleted := s.End == api.ServiceCompleted && f.lastFinalState(spec.Name) == api.ServiceCompleted
+	isServer := len(spec.Ports) > 0 || len(spec.Domains) > 0
+	if isServer && !alwaysCompleted {
 		return longRunning
 	}
 	return f.kindFromPastRuns(s)

@@ -65,9 +65,9 @@ func (rp *rollbackPlanner) planServices(facts rollbackFacts) error {
 	return rp.checkOlderImagesOnData()
 }
 
-// mustStop reports whether the stored job is active, and was added by a release after the target.
+// mustStop reports whether the stored job is active or has failed, and was added by a release after the target.
 func (rp *rollbackPlanner) mustStop(job api.Job, history releaseHistory) bool {
-	if hasEndedForGood(job) || isStopped(job) {
+	if hasEndedForGood(job) && isComplete(job) || isStopped(job) {
 		return false
 	}
 	if _, inTarget := rp.plan.releaseEntries[job.Name]; inTarget {
