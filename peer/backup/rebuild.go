@@ -214,6 +214,11 @@ func (r *rebuild) addJob(old *record.Job) {
 		Spec: r.withNewVersions(old.Spec), Stopped: true, RestartSeq: old.RestartSeq, UpdatedAt: r.Now.UTC(), Rollback: old.Rollback,
 		Timer: record.Timer{AwaitsFirstRun: old.Lifecycle().Scheduled}, DeployedSecrets: old.DeployedSecrets, Stamp: r.stamp(),
 	}
+
+	// The new cluster cannot tell that a service has worked, and its services start in any order.
+	j.Spec.Labels = maps.Clone(j.Spec.Labels)
+	delete(j.Spec.Labels, api.LabelTryOnce)
+
 	j.Stamp.Minor, j.Hash = max(1, old.Version()), j.Spec.TemplateHash(j.RestartSeq)
 	if old.Previous != nil {
 		previous := r.withNewVersions(*old.Previous)

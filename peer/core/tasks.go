@@ -136,6 +136,7 @@ func (t *Tasks) attachLookups(w *world.World, local *reconcile.State) {
 		return t.cfg.HasBusyConnections != nil && t.cfg.HasBusyConnections(id)
 	}
 	local.StandsIn = w.StandsIn
+	local.HasWorked = t.index.HasWorked
 	local.EarlierRun = func(job string, incarnation int64) bool {
 		return t.index.InRunHistory(job, incarnation, w.Now)
 	}

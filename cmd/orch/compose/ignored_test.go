@@ -46,6 +46,8 @@ func TestValuesThatChangeTheResultAreRefused(t *testing.T) {
 		{"", "networks: {default: {driver_opts: {" + icc + ": 'true'}}}", ""},
 		{fmt.Sprintf(bind, "recursive: disabled"), "", "services.web.volumes.0.bind.recursive"},
 		{fmt.Sprintf(bind, "recursive: enabled"), "", ""},
+		{"deploy: {restart_policy: {delay: 5m}}", "", ""},
+		{"deploy: {restart_policy: {condition: any, delay: 24h}}", "", "services.web.deploy.restart_policy.delay"},
 		{"logging: {driver: gelf}", "", "services.web.logging.driver"},
 		{"domainname: example.org", "", "services.web.domainname"},
 		{"security_opt: [seccomp=./sec.json]", "", "services.web.security_opt.0"},

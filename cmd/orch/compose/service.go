@@ -154,6 +154,9 @@ func (p *Project) RestartsWith(service string) []string {
 	})
 }
 
+// maxRestartDelay is the longest restart_policy.delay that may be ignored. A longer one is meant as a schedule.
+const maxRestartDelay = 5 * time.Minute
+
 // restartPolicy sets whether and how often the job's tasks are restarted. The job has its type and schedule by then.
 func (p part) restartPolicy() {
 	policy, attempts, _ := strings.Cut(p.Restart, ":")
@@ -164,6 +167,10 @@ func (p part) restartPolicy() {
 		if r.MaxAttempts != nil {
 			attempts = strconv.FormatUint(*r.MaxAttempts, 10)
 		}
+		if r.Delay != nil && time.Duration(*r.Delay) > maxRestartDelay {
+			p.refuse(p.at("deploy", "restart_policy", "delay"),
+				"not supported: a task restarts within five minutes. To run it at intervals, use x-orch-schedule")
+		}
 	}
 
 	switch policy {
@@ -173,6 +180,8 @@ func (p part) restartPolicy() {
 		p.job.Restart.Policy = "on-failure"
 		if p.awaited(p.Name) && p.job.Schedule == "" {
 			p.tryOnce()
+		} else if p.Deploy == nil && p.job.Type == api.ServiceJob {
+			p.tryOnceUntilItWorks()
 		}
 	case "always", "unless-stopped":
 		if p.awaited(p.Name) { // else it would never be said to have ended
@@ -202,6 +211,16 @@ func (p part) tryOnce() {
 		return
 	}
 	p.job.Restart.Policy = "no"
+}
+
+// tryOnceUntilItWorks sets [api.LabelTryOnce], unless the service is stored with the same policy but without the label. A deploy of an
+// unchanged file must not change such a job.
+func (p part) tryOnceUntilItWorks() {
+	stored := p.deployed.Jobs[p.job.Name]
+	hasSamePolicy := stored.Restart == p.job.Restart && stored.MaxRestarts == 0
+	if !hasSamePolicy || stored.Labels[api.LabelTryOnce] != "" {
+		p.job.Labels[api.LabelTryOnce] = "true"
+	}
 }
 
 // swarmTemplate matches the templates that Docker Swarm fills in and orch does not, such as {{.Node.Hostname}}.

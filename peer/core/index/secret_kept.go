@@ -38,7 +38,7 @@ func mustNotBeRepeated(job *record.Job, task *record.Assignment, isAwaited bool)
 	}
 
 	// Any other service that has failed may be waiting for the right value.
-	hadOneTry := job.Spec.Project() != "" && job.Spec.Restart.Policy == "no"
+	hadOneTry := job.Spec.Project() != "" && job.Spec.Restart.Policy == "no" || job.TriesOnce() && task.NeverWorked
 	return task.State != api.Failed || isAwaited || hadOneTry
 }
 

@@ -61,6 +61,8 @@ type State struct {
 	GroupArrivedSince func(record.SlotKey, time.Time) bool
 	// StandsIn reports whether a task keeps running although its job was scaled down. It may be nil.
 	StandsIn func(*record.Job, record.SlotKey) bool
+	// HasWorked reports whether a task of the job has worked on any node. It may be nil.
+	HasWorked func(*record.Job) bool
 	// DisksUnrecorded reports whether the node has yet to record on which file systems the data of a slot is. It may be nil.
 	DisksUnrecorded func(record.SlotKey) bool
 	// MayWrite reports whether this node holds the volume leases that a slot needs. The flag is true for a running task, and false for

@@ -82,7 +82,7 @@ func (s *State) hasWorkHere(key record.SlotKey) bool {
 // steadyContainer returns the container of an attempt that runs well on this node, and needs no
 // supervision while the container stays the same. Otherwise it returns nil.
 func (s *State) steadyContainer(job *record.Job, attempt *record.Assignment, containers []action.Container) *action.Container {
-	if attempt.Owner() != s.Self || !attempt.Good() || !s.Wanted(attempt.Key) {
+	if attempt.Owner() != s.Self || !attempt.Good() || attempt.NeverWorked || !s.Wanted(attempt.Key) {
 		return nil
 	}
 

@@ -51,6 +51,8 @@ type Assignment struct {
 	Health       runtime.Health `json:"health,omitempty"`
 	HealthReport string         `json:"health_report,omitempty"` // why the task is unhealthy, or cannot be checked
 	HealthyAt    time.Time      `json:"healthy_at,omitzero"`     // when the task last became healthy
+	// UnhealthyAt is since when the task has been unhealthy. It is valid only while Health says so, and zero if that time is unknown.
+	UnhealthyAt time.Time `json:"unhealthy_at,omitzero"`
 
 	OpenPorts string `json:"listens,omitempty"` // TCP ports on which the task can be reached by name, such as "80 443"
 	// OffNetwork means that the container was started while its node had no task network, so no port is seen to be open.
@@ -102,6 +104,8 @@ type Assignment struct {
 	// NoRestart is set when a service's task has exited and will not restart until the job's template changes. After a successful exit, the
 	// state is Stopped. A batch task sets it only when it exceeds its time limit or has no attempts left.
 	NoRestart bool `json:"over,omitempty"`
+	// NeverWorked is set for a project's service until a task of the slot, of any version, has been healthy or has run for [WorksAfter].
+	NeverWorked bool `json:"never_worked,omitempty"`
 	// RerunAfter is the epoch of the last attempt before a user ran the task again, or 0. Later attempts inherit it.
 	RerunAfter uint64 `json:"rerun_after,omitempty"`
 	// Declined means that the award was refused: the attempt has not run and never will.
@@ -142,6 +146,8 @@ type Assignment struct {
 	Move bidding.MovePurpose `json:"move,omitzero"`
 	// StoppedToMove means that the task is a single worker whose old instance, on Move.From, was stopped for this attempt.
 	StoppedToMove bool `json:"stopped_to_move,omitempty"`
+	// FollowsWorker means that the slot's last good task was a single worker, and not a server that had to stop first for another reason.
+	FollowsWorker bool `json:"follows_worker,omitempty"`
 	// Stacked means that an update has moved the task from a node of its own to the node of another replica.
 	Stacked bool `json:"stacked,omitempty"`
 	// AtNodeLimit means that an update has stopped a healthy task first, because the job's limit per node ruled out a second instance.

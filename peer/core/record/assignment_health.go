@@ -49,6 +49,10 @@ func (a *Assignment) NoteHealth(container *runtime.Container, now time.Time) {
 	health, report := a.healthOf(container)
 	if health != a.Health || !a.sameStart(container) {
 		a.HealthyAt = a.nextHealthyAt(health, now)
+		a.UnhealthyAt = time.Time{}
+		if health == runtime.Unhealthy {
+			a.UnhealthyAt = now
+		}
 	}
 	a.Health = health
 	a.HealthReport = report
@@ -78,6 +82,11 @@ func (a *Assignment) HealthChanged(c *runtime.Container) bool {
 // restart policy. A task that has never passed a check is left running, because it may be loading data that a stop could corrupt.
 func (a *Assignment) TurnedUnhealthy() bool {
 	return a.Health == runtime.Unhealthy && !a.HealthyAt.IsZero()
+}
+
+// IsUnhealthyFor reports whether the task is known to have been unhealthy for at least the duration.
+func (a *Assignment) IsUnhealthyFor(d time.Duration, now time.Time) bool {
+	return a.Health == runtime.Unhealthy && !a.UnhealthyAt.IsZero() && now.Sub(a.UnhealthyAt) >= d
 }
 
 // WhyUnhealthy explains why a running task is not healthy. It returns nil if the task is healthy or has no health checks.

@@ -137,7 +137,7 @@ services:
     depends_on:
       late: {condition: service_healthy}
       opens: {condition: service_completed_successfully}
-      server: {condition: service_healthy}
+      server: {condition: service_started}
 volumes: {shared: {}}
 `
 

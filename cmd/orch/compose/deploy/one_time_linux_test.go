@@ -49,6 +49,7 @@ func TestNewSecretStartsNoServiceThatHasEnded(t *testing.T) {
 		"migration without retries": {"1s 1", "restart: 'on-failure:1'", awaits, exit.Failed, 2, "restart shop-migrate"},
 		"seed":                      {"1s 0", "", "", exit.Done, 1, "compose start migrate"},
 		"failed seed":               {"1s 1", "restart: 'no'", "", exit.Failed, 1, "compose restart migrate"},
+		"failed seed without keys":  {"1s 1", "", "", exit.Failed, 1, "deploy"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withHookCluster(t, 2, func(t *testing.T, h *hookCluster) {
@@ -60,7 +61,12 @@ func TestNewSecretStartsNoServiceThatHasEnded(t *testing.T) {
 				if got := h.out.String(); strings.Contains(got, "new value: shop-migrate") {
 					t.Errorf("got\n%swant no restart of shop-migrate", got)
 				}
-				h.wantRuns(c.again, c.code, c.runs)
+
+				code := c.code
+				if strings.Contains(c.again, "restart") {
+					code = exit.Done // a restart waits only until the task runs
+				}
+				h.wantRuns(c.again, code, c.runs)
 				h.wantPassword("second")
 			})
 		})
@@ -121,7 +127,7 @@ func TestRollbackAfterAFailedMigrationLeavesTheProjectHealthy(t *testing.T) {
 		"migration":       {"", awaits, false},
 		"first migration": {"", awaits, true},
 		"batch job":       {"deploy: {mode: replicated-job}", awaits, false},
-		"seed":            {"restart: 'no'", "", false},
+		"seed":            {"", "", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
@@ -152,7 +158,7 @@ func TestFailedMigrationKeepsSchedulesOnTheOldCode(t *testing.T) {
 	const nightly = "services:\n  nightly: {image: 'app:%d', x-orch-schedule: '0 3 * * *'}\n"
 	for name, services := range map[string]string{
 		"awaited":   "  migrate: {image: 'app:1', command: work 20s %d}\n  web: {image: 'web:1', " + awaits + "}",
-		"seed":      "  migrate: {image: 'app:1', command: work 2s %d, restart: 'no'}",
+		"seed":      "  migrate: {image: 'app:1', command: work 2s %d}",
 		"batch job": "  migrate: {image: 'app:1', command: work 20s %d, deploy: {mode: replicated-job}}",
 		"pre_start": "  web: {image: 'web:1', restart: always, pre_start: [{command: work 20s %d}]}",
 	} {

@@ -70,6 +70,9 @@ func (f *follower) poll(ctx context.Context) (bool, error) {
 	s.Healthy, s.Ended = j.Healthy, j.Ended
 	s.failsIfUnhealthy = j.Healthy && j.FailsIfUnhealthy
 	s.failsIfUnproven = j.FailsIfUnproven
+	if s.failsIfUnhealthy {
+		s.markMissingChecks(j.Now())
+	}
 	f.well.note(j, s)
 
 	if isFirst := f.status.Name == ""; isFirst {

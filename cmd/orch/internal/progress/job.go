@@ -222,6 +222,8 @@ func (j *Job) endFailed(ctx context.Context, s Status) {
 		j.end(s, "The job will not be retried. See: orch logs %s · To retry: orch restart %s · To remove: orch rm %s", name, name, name)
 	case s.Job.Once():
 		j.end(s, "The job's tasks run at most once. See: orch logs %s · To rerun all: orch restart %s · To remove: orch rm %s", name, name, name)
+	case slices.ContainsFunc(s.Tasks, s.failsChecks):
+		j.end(s, "The unhealthy tasks keep running. See: orch ps %s · orch logs %s", name, name)
 	case isUpdate && !s.oldServe():
 		j.end(s, "No old task is running; the new tasks will be retried. See: orch logs %s · orch explain %s · To undo: %s",
 			name, name, j.undoCommand(ctx, s))
