@@ -36,6 +36,7 @@ var keys = []key{
 	honoured("services.scale", "").becomes("replicas"),
 	honoured("services.restart",
 		"by default, a service restarts only after a failure, and not at all if another waits for it to complete. "+
+			"Without `deploy`, it is also tried only once until it has been healthy or run for ten seconds. "+
 			"`on-failure:N` allows N restarts on all nodes together"),
 	honoured("services.depends_on", "applies during `orch deploy`. When a node fails, its tasks restart in any order"),
 	honoured("services.depends_on.condition", ""),
@@ -356,7 +357,8 @@ var keys = []key{
 	honoured("services.deploy.restart_policy.condition", ""),
 	honoured("services.deploy.restart_policy.max_attempts", "how many restarts are allowed on all nodes together").
 		becomes("restart/attempts"),
-	ignored("services.deploy.restart_policy.delay", "the restart delay grows automatically after each failure").because(notInCompose),
+	ignored("services.deploy.restart_policy.delay",
+		"the restart delay grows automatically after each failure. A delay above five minutes is refused").because(notInCompose),
 	ignored("services.deploy.restart_policy.window", "earlier failures stop counting once a task has run for ten minutes").
 		because(notInCompose),
 	honoured("services.deploy.update_config", "").becomes("update").sets(part.updates),
