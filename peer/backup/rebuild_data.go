@@ -109,7 +109,8 @@ func (r *rebuild) addPins() {
 // ones then, and so it does after a restore.
 func waitsForItsNode(spec *api.Job, task *record.Assignment) bool {
 	hasOtherData := len(spec.Data())+len(spec.BindingVolumes(task.Key.Slot)) > 0
-	return hasOtherData || len(sharing.AwaitedPaths(*spec, task.AnonymousPaths())) > 0
+	hasCompleted := task.NoRestart && task.State == api.Stopped
+	return hasOtherData || len(sharing.AwaitedPaths(*spec, task.AnonymousPaths(), hasCompleted)) > 0
 }
 
 // describePin adds to the report the data for which a task of spec waits because of its pin.

@@ -112,6 +112,23 @@ func TestEachKindOfMount(t *testing.T) {
 	}
 }
 
+func TestOneTimeServiceRunsWithoutItsAnonymousVolume(t *testing.T) {
+	const file = "\nservices: {seed: {image: 'pg:%d', command: ['true']}, " +
+		"web: {image: web, depends_on: {seed: {condition: service_completed_successfully}}}}"
+	withAnonymous(t, func(t *testing.T, r anonymousRig) {
+		r.must("node cordon n1 n2")
+		r.must(composeIn(t, fmt.Sprintf(file, 1)) + "up -d")
+		r.must("node resume n1")
+		r.Crash(r.Nodes[0])
+		r.awaitTask("shop-web", 1)
+
+		r.must(composeIn(t, fmt.Sprintf(file, 2)) + "up -d")
+		if node, _ := r.mounted("shop-seed.0", "/pg/data"); node != 1 {
+			t.Errorf("got the last run on n%d, want it on n1", node)
+		}
+	})
+}
+
 func TestPausedUpdateNamesTheFile(t *testing.T) {
 	withDatabases(t, func(t *testing.T, r anonymousRig) {
 		r.must("run --name app -v app:/d app:1")

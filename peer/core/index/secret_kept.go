@@ -16,7 +16,7 @@ func (x *Index) KeepsSecrets(job *record.Job) bool {
 	}
 
 	// The slots count even while the job is stopped. An update would hide that they have completed.
-	isAwaited := x.isAwaited(job)
+	isAwaited := x.IsOneTime(job)
 	hasTasks := false
 	for slot := range x.PossibleSlots(job) {
 		task := x.Slot(job.Slot(slot))
@@ -42,8 +42,8 @@ func mustNotBeRepeated(job *record.Job, task *record.Assignment, isAwaited bool)
 	return task.State != api.Failed || isAwaited || hadOneTry
 }
 
-// isAwaited reports whether another service waits for the job to complete, according to the newest release that has the job.
-func (x *Index) isAwaited(job *record.Job) bool {
+// IsOneTime reports whether another service waits for the job to complete, according to the newest release that has the job.
+func (x *Index) IsOneTime(job *record.Job) bool {
 	project := job.Spec.Project()
 	if project == "" || job.Spec.Restart.Policy == "always" {
 		return false

@@ -12,14 +12,14 @@ import (
 )
 
 // AwaitedPaths selects those of a task's anonymous volumes without which it must not start, by their paths. That is the volume of a known
-// database server, or all data of a service with one replica that has no other.
-func AwaitedPaths(spec api.Job, anonymous []string) []string {
+// database server, or all data of a service with one replica that has no other, unless that is a one-time service.
+func AwaitedPaths(spec api.Job, anonymous []string, isOneTime bool) []string {
 	if spec.Type != api.ServiceJob {
 		return nil
 	}
 
 	isSingle := spec.Replicas <= 1 && spec.Autoscale.Max <= 1
-	waitsForAll := isSingle && !spec.Writes() && !isOneTime(spec)
+	waitsForAll := isSingle && !spec.Writes() && !isOneTime
 	database := DatabasePath(spec, anonymous)
 
 	return slices.DeleteFunc(slices.Clone(anonymous), func(target string) bool {
@@ -65,9 +65,6 @@ func ConvertiblePaths(mounts []api.Volume, previous api.Job, previousAnonymous [
 	}
 	return paths
 }
-
-// isOneTime reports whether the service runs once in a deploy, as a migration does.
-func isOneTime(spec api.Job) bool { return spec.Restart.Policy == "no" }
 
 var (
 	redisImages    = []string{"redis", "redis-stack", "redis-stack-server", "valkey", "valkey-bundle"}

@@ -27,7 +27,8 @@ func TestAwaitedPaths(t *testing.T) {
 		"autoscaled":        {"app", "/d", func(j *api.Job) { j.Autoscale.Max = 3 }, ""},
 		"global":            {"app", "/d", func(j *api.Job) { j.Type = api.GlobalJob }, ""},
 		"batch":             {"app", "/d", func(j *api.Job) { j.Type = api.BatchJob }, ""},
-		"one-time":          {"app", "/d", func(j *api.Job) { j.Restart.Policy = "no" }, ""},
+		"one-time":          {"app", "/d", nil, ""},
+		"no restarts":       {"app", "/d", func(j *api.Job) { j.Restart.Policy = "no" }, "/d"},
 		"other data":        {"app", "/d", func(j *api.Job) { j.Volumes = []api.Volume{api.NamedVolume("v", "")} }, ""},
 		"several databases": {"mysql", "/var/lib/mysql /d", func(j *api.Job) { j.Replicas = 2 }, "/var/lib/mysql"},
 
@@ -50,7 +51,8 @@ func TestAwaitedPaths(t *testing.T) {
 		if tt.change != nil {
 			tt.change(&job)
 		}
-		if got := strings.Join(sharing.AwaitedPaths(job, strings.Fields(tt.anonymous)), " "); got != tt.want {
+		paths := sharing.AwaitedPaths(job, strings.Fields(tt.anonymous), name == "one-time")
+		if got := strings.Join(paths, " "); got != tt.want {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}
 	}

@@ -19,7 +19,8 @@ func (w *World) AnonymousData(job *record.Job, key record.SlotKey) *record.Anony
 		return nil
 	}
 
-	paths := sharing.AwaitedPaths(job.Spec, set.Paths())
+	isOneTime := w.Index != nil && w.Index.IsOneTime(job)
+	paths := sharing.AwaitedPaths(job.Spec, set.Paths(), isOneTime)
 	return set.Filter(func(volume record.AnonymousVolume) bool {
 		return slices.Contains(paths, volume.Path) && volume.Name != ""
 	})
