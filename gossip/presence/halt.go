@@ -102,7 +102,7 @@ func (m *Membership) followHalt(ctx context.Context, id string, watch *haltWatch
 		}
 
 		// Lost packets, or a pause of this process, can make a host seem missing or an agent frozen. So that has to be seen twice.
-		seemsHalted, certain := m.probeHalt(ctx, addr)
+		seemsHalted, certain := m.probeHalt(ctx, addr, began)
 		halted := seemsHalted && (certain || seemedHalted)
 		seemedHalted = seemsHalted
 		changed := watch.halted.Swap(halted) != halted
@@ -146,11 +146,12 @@ func (m *Membership) answersGossip(ctx context.Context, id string) bool {
 	return mem.Status == members.Alive && m.ping(ctx, mem) == members.ProbeOpen
 }
 
-// probeHalt dials a peer port once, and reports whether no agent seems to run there. Only a refusal is certain.
-func (m *Membership) probeHalt(ctx context.Context, addr netip.AddrPort) (halted, certain bool) {
+// probeHalt dials a peer port once, and reports whether no agent seems to run there. Only a refusal is certain. lostAt is
+// when the watch began.
+func (m *Membership) probeHalt(ctx context.Context, addr netip.AddrPort, lostAt time.Time) (halted, certain bool) {
 	dialing, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	conn, err := m.dialAnew(dialing, addr)
+	conn, err := m.dialAnew(dialing, addr, lostAt)
 	if err != nil {
 		refused := errors.Is(err, syscall.ECONNREFUSED)
 		return refused || errors.Is(err, subnet.ErrMissing), refused
@@ -165,11 +166,11 @@ func (m *Membership) probeHalt(ctx context.Context, addr netip.AddrPort) (halted
 }
 
 // dialAnew dials after a new lookup of the address. A simulated network reports missing hosts by itself.
-func (m *Membership) dialAnew(ctx context.Context, addr netip.AddrPort) (net.Conn, error) {
+func (m *Membership) dialAnew(ctx context.Context, addr netip.AddrPort, lostAt time.Time) (net.Conn, error) {
 	if m.cfg.Transport != nil {
 		return m.cfg.Dial(ctx, "tcp", addr.String())
 	}
-	return subnet.Dial(ctx, m.cfg.Dial, addr)
+	return subnet.Dial(ctx, m.cfg.Dial, addr, lostAt)
 }
 
 // haltedSince returns when a member that Serf still lists as alive was found dead because it has halted, or nil.

@@ -53,6 +53,21 @@ func (s *Switch) Connect(ctx context.Context, pid int, port, link, addr string) 
 	return nil
 }
 
+// standbyRouter is the address of the switch itself. It is reserved for benchmarks.
+const standbyRouter = "198.18.0.1"
+
+// AddStandbyRouter gives eth0 in the network namespace of a process a default route of the lowest priority, which carries no traffic. Its
+// router is the switch. A node with a default route tells a power cut from its own isolation only if such a router answers.
+func (s *Switch) AddStandbyRouter(ctx context.Context, pid int) error {
+	err := s.ns.shell(ctx, "ip addr replace "+standbyRouter+"/32 dev switch; ip route replace default dev switch")
+	if err != nil {
+		return err
+	}
+
+	routes := fmt.Sprintf("ip route add %[1]s dev eth0; ip route add default via %[1]s metric 9999", standbyRouter)
+	return runIn(ctx, pid, "", "sh", "-ec", routes)
+}
+
 // Close removes the switch and all its connections.
 func (s *Switch) Close() error {
 	s.mu.Lock()

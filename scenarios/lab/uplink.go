@@ -107,6 +107,9 @@ func (n *Node) connectUplink(ctx context.Context) error {
 	if err == nil {
 		err = n.ns.shell(ctx, fmt.Sprintf("ip addr add %s dev uplink; ip link set uplink up; ip route add default via %s", addr, router))
 	}
+	if err == nil && n.lab.network != nil {
+		err = n.lab.network.AddStandbyRouter(ctx, n.ns.pid())
+	}
 	if err != nil {
 		return fmt.Errorf("connect %s to Docker: %w", n.Name, err)
 	}

@@ -6,9 +6,12 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
+
+	"github.com/exitae337/orchestergo/gossip/members"
 )
 
 // resolved has the states of a neighbour whose address the kernel has looked up. It excludes entries that an administrator has made.
@@ -17,24 +20,45 @@ const resolved = unix.NUD_REACHABLE | unix.NUD_STALE | unix.NUD_DELAY | unix.NUD
 // tunnels are the kinds of interface on which lookups also fail when a VPN or the network below is down.
 var tunnels = []string{"tun", "vxlan", "geneve", "gretap", "ip6gretap"}
 
-// forget deletes the cached result of the lookup, so that the next packet repeats it. Without CAP_NET_ADMIN it has no effect.
-func forget(ip netip.Addr) {
+// repeatLookups deletes the cached result of a host's lookup, so that the next packet repeats it. That needs CAP_NET_ADMIN. It also has the
+// routers on the host's subnet looked up.
+func repeatLookups(ip netip.Addr) {
 	for head, entry := range neighbours(ip) {
-		if head.State&resolved != 0 && head.Flags&unix.NTF_EXT_LEARNED == 0 {
+		if isResolved(head) {
 			execute(unix.RTM_DELNEIGH, netlink.Acknowledge, entry)
+		}
+
+		routers, _ := defaultRouters(head.Ifindex)
+		for _, router := range routers {
+			askRouter(router, head.Ifindex)
 		}
 	}
 }
 
+func isResolved(head unix.NdMsg) bool {
+	return head.State&resolved != 0 && head.Flags&unix.NTF_EXT_LEARNED == 0
+}
+
 // lookupFailed reports whether a dial has failed in the address lookup. Its error alone does not tell: the ICMP message of a router or a
-// firewall causes the same, and so does a cable that is pulled from this machine.
-func lookupFailed(ip netip.Addr, dialErr error) (failed bool) {
+// firewall causes the same, and so does the loss of this machine's own network.
+func lookupFailed(ip netip.Addr, dialErr error, lostAt time.Time) (failed bool) {
 	if !errors.Is(dialErr, unix.EHOSTUNREACH) {
 		return false
 	}
 	for head := range neighbours(ip) {
 		// The next packet has often begun another lookup already.
-		if head.State&(unix.NUD_FAILED|unix.NUD_INCOMPLETE) == 0 || !isWorkingLAN(head.Ifindex) {
+		if head.State&(unix.NUD_FAILED|unix.NUD_INCOMPLETE) == 0 {
+			return false
+		}
+
+		routers, hasDefaultRoute := defaultRouters(head.Ifindex)
+		answers := func(router netip.Addr) bool { return hasAnswered(router, head.Ifindex, lostAt) }
+		lookup := members.FailedLookup{
+			OnWorkingLAN:    isWorkingLAN(head.Ifindex),
+			HasDefaultRoute: hasDefaultRoute,
+			RouterAnswers:   slices.ContainsFunc(routers, answers),
+		}
+		if !lookup.ProvesMissing() {
 			return false
 		}
 		failed = true

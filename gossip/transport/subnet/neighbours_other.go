@@ -3,12 +3,11 @@
 package subnet
 
 import (
-	"errors"
 	"net/netip"
-	"syscall"
+	"time"
 )
 
-func forget(netip.Addr) {}
+func repeatLookups(netip.Addr) {}
 
-// lookupFailed reports whether a dial has failed in the address lookup. BSD kernels have an error for only that.
-func lookupFailed(_ netip.Addr, dialErr error) bool { return errors.Is(dialErr, syscall.EHOSTDOWN) }
+// lookupFailed is always false, since only Linux is asked whether the router answers.
+func lookupFailed(netip.Addr, error, time.Time) bool { return false }

@@ -13,7 +13,7 @@ func TestAPIPage(t *testing.T) {
 	ctx := rig.Deadline(t, 3*rig.Patience)
 
 	host := rig.NewNetwork(t).Machine("first", "10.0.0.5/24")
-	host.Must("ip route del default") // the lookup of an image's digest then fails at once
+	host.Must("ip route flush default") // the lookup of an image's digest then fails at once
 	rig.HaveImage(t, host.Host(), "tiny:1")
 	host.Must(`set -e
 		docker create --name base tiny:1 sleep

@@ -22,7 +22,7 @@ func TestDockerIPv6Only(t *testing.T) {
 	a.Configure(`{"ipv6": true, "fixed-cidr-v6": "fd00:7::/64", "experimental": true, "ip6tables": true}`)
 	a.Start()
 	for _, m := range []*rig.Machine{a, b} {
-		m.Must("ip route del default && ip -6 route add default via 2001:db8::1")
+		m.Must("ip route flush default && ip -6 route add default via 2001:db8::1")
 		rig.HaveImage(t, m.Host(), "tiny:1")
 	}
 	a.Agent(ctx, "orch start --allow net-raw")

@@ -88,6 +88,7 @@ func (n *Network) MachineWith(docker dockertest.Flavor, name string, addrs ...st
 		must(n.t, n.Connect(n.t.Context(), pid, name+"-"+link[:1], link, addr))
 	}
 	m.Must("ip route add default dev eth0")
+	must(n.t, n.AddStandbyRouter(n.t.Context(), pid))
 	return m
 }
 

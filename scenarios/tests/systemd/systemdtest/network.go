@@ -109,6 +109,7 @@ func (n *Network) add(t testing.TB, name string, init ...string) *Machine {
 	m.Addr = fmt.Sprintf("10.77.0.%d", n.added)
 	testkit.Must(t, n.sw.Connect(t.Context(), m.pid, fmt.Sprint("port", n.added), "eth0", m.Addr+"/24"))
 	m.mustQuietly(t, "ip route add default dev eth0", "")
+	testkit.Must(t, n.sw.AddStandbyRouter(t.Context(), m.pid))
 
 	n.machines = append(n.machines, m)
 	t.Cleanup(func() { n.machines = slices.DeleteFunc(n.machines, func(o *Machine) bool { return o == m }) })
