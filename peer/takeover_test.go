@@ -167,6 +167,12 @@ func TestClusterLastNodeTakesOver(t *testing.T) {
 				vanish(c, n)
 			}
 		}, 30 * time.Second},
+		"vanished 5 s apart": {func(c *peertest.Cluster, others []*peertest.Node) {
+			for _, n := range others {
+				c.Pass(5 * time.Second)
+				vanish(c, n)
+			}
+		}, 90 * time.Second},
 		"shut down": {func(c *peertest.Cluster, others []*peertest.Node) {
 			for _, n := range others {
 				n.Stop()
@@ -189,6 +195,31 @@ func TestClusterLastNodeTakesOver(t *testing.T) {
 				c.Pass(10 * time.Minute)
 				if got := startsOn(c, c.Nodes, restarted, "report"); len(got) != 1 {
 					t.Errorf("got the runs %q, want one", got)
+				}
+			})
+		})
+	}
+}
+
+// Two of five nodes lose their links to the other three, to one after the other. That looks like three deaths in turn, except that the
+// remaining nodes still reach the lost ones.
+func TestClusterFailingLinksCauseNoTakeover(t *testing.T) {
+	for _, size := range []int{1, 2} {
+		t.Run(fmt.Sprint(size, " of five"), func(t *testing.T) {
+			peertest.Test(t, peertest.Options{Nodes: 5}, func(t *testing.T, c *peertest.Cluster) {
+				workers := runWorkers(c)
+				minority := c.Nodes[:size]
+				began := c.Now()
+				for _, lost := range c.Rest(minority...) {
+					for _, n := range minority {
+						c.Cut(n, lost)
+					}
+					c.Pass(8 * time.Second)
+				}
+
+				c.Pass(3 * time.Minute)
+				if got := startsOn(c, minority, began, workers...); len(got) > 0 {
+					t.Errorf("the nodes that were cut off have started %q, want nothing", got)
 				}
 			})
 		})

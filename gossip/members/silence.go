@@ -20,9 +20,10 @@ const (
 //
 // Silences does no I/O. The zero value is ready to use. It is safe for concurrent use.
 type Silences struct {
-	mu     sync.Mutex
-	since  map[string]time.Time   // by ID
-	stalls map[string][]time.Time // by ID: the last times at which a silent member has answered again
+	mu        sync.Mutex
+	since     map[string]time.Time   // by ID
+	witnesses map[string]int         // by ID; see [Route.Witnesses]
+	stalls    map[string][]time.Time // by ID: the last times at which a silent member has answered again
 }
 
 // Since returns when a member fell silent, or the zero time.
@@ -32,21 +33,45 @@ func (s *Silences) Since(id string) time.Time {
 	return s.since[id]
 }
 
-// Begin notes that a member is silent, and reports whether that is news. It refuses if more than
-// limit members would be silent.
-func (s *Silences) Begin(id string, limit int, now time.Time) bool {
+// Begin notes that a member is silent, and reports whether that is news. It refuses if more than limit members would have fallen
+// silent together. Silences that began before the member was last heard have another cause. heardAt is zero if that time is unknown.
+func (s *Silences) Begin(id string, limit int, heardAt, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, known := s.since[id]; known || len(s.since) >= limit {
+
+	var together int
+	for _, since := range s.since {
+		if !since.Before(heardAt) {
+			together++
+		}
+	}
+	if _, known := s.since[id]; known || together >= limit {
 		return false
 	}
 
 	if s.since == nil {
 		s.since = map[string]time.Time{}
+		s.witnesses = map[string]int{}
 		s.stalls = map[string][]time.Time{}
 	}
 	s.since[id] = now
 	return true
+}
+
+// SetWitnesses records how many members have confirmed the silence that began at the given time, unless that silence has ended.
+func (s *Silences) SetWitnesses(id string, since time.Time, count int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if current, isSilent := s.since[id]; isSilent && current.Equal(since) {
+		s.witnesses[id] = count
+	}
+}
+
+// Witnesses returns the value of [Route.Witnesses].
+func (s *Silences) Witnesses(id string) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.witnesses[id]
 }
 
 // Len returns how many members are silent.
@@ -65,6 +90,7 @@ func (s *Silences) End(id string, answered bool, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.since, id)
+	delete(s.witnesses, id)
 	if answered {
 		earlier := s.stalls[id]
 		s.stalls[id] = append(earlier[max(0, len(earlier)+1-maxDoublings):], now)

@@ -28,6 +28,9 @@ import (
 //
 // Only near members notice a missed beat. A far member accepts their announcements, since it may have to start the spares, and
 // it helps if no near member can.
+//
+// Serf's verdict can take half a minute when few members are left, and more may die meanwhile. So in a small cluster, each node asks all
+// others to confirm a silence at once; see [members.Route.Witnesses].
 
 const (
 	silenceProtocol = "/orch/silence/1"
@@ -37,6 +40,9 @@ const (
 	silenceHelpers = 2
 	helperGrace    = 300 * time.Millisecond // how much longer than the watcher a helper may take
 	recheckEvery   = 200 * time.Millisecond // between two knocks at a member that is silent
+
+	witnessKnocks = 10
+	maxWitnesses  = 16 // with more members, enough of them outlive Serf's verdict
 
 	farHelperGrace   = 2 * helperGrace // also covers the round trip to a far helper
 	farRecheckKnocks = 5               // so many knocks at a far silent member stay open, since its answer can take longer than recheckEvery
@@ -56,6 +62,7 @@ type silenceRequest struct {
 	Boot    string `json:"boot"`
 	Knocks  int    `json:"knocks,omitempty"`  // how often to knock; 0 announces that the member is silent
 	Overdue bool   `json:"overdue,omitempty"` // in an announcement
+	Recheck bool   `json:"recheck,omitempty"` // knock even at a member that counts as silent, which may rest on a wrong announcement
 }
 
 // A silenceResponse has neither field set if the helper cannot judge.
@@ -254,6 +261,10 @@ func (m *Membership) serveSilence(ctx context.Context, st *p2p.Stream) error {
 	mem, known := m.newestBoot(req.ID)
 	switch {
 	case !known || mem.Boot != req.Boot || mem.Status != members.Alive:
+	case req.Recheck:
+		if _, isDirect := m.directAddr(mem.ID); isDirect {
+			resp = m.knockFor(ctx, mem, req)
+		}
 	case m.isSilent(mem.ID):
 		resp.Silent = true
 	case !m.canKnock(mem): // this node could not tell when the silence ends
@@ -261,10 +272,42 @@ func (m *Membership) serveSilence(ctx context.Context, st *p2p.Stream) error {
 		// A near node finds out by itself whether the member is overdue.
 		m.beginSilence(mem, req.Overdue && !m.isNear(mem))
 	default:
-		resp.Answered = m.knock(ctx, mem, min(req.Knocks, members.MaxSilenceKnocks), knockEvery)
-		resp.Silent = !resp.Answered
+		resp = m.knockFor(ctx, mem, req)
 	}
 	return st.Send(resp)
+}
+
+// knockFor knocks at a member as often as another node has asked for.
+func (m *Membership) knockFor(ctx context.Context, mem members.Member, req silenceRequest) silenceResponse {
+	answered := m.knock(ctx, mem, min(req.Knocks, members.MaxSilenceKnocks), knockEvery)
+	return silenceResponse{Answered: answered, Silent: !answered}
+}
+
+// pollWitnesses asks all other members to knock at one that has fallen silent at the given time, and records how many get no answer.
+func (m *Membership) pollWitnesses(mem members.Member, since time.Time) {
+	witnesses := slices.DeleteFunc(m.witnessesOf(mem), func(other members.Member) bool { return m.isSilent(other.ID) })
+	if len(witnesses) > maxWitnesses {
+		return
+	}
+
+	req := silenceRequest{ID: mem.ID, Boot: mem.Boot, Knocks: witnessKnocks, Recheck: true}
+	opinions := make(chan silenceResponse, len(witnesses))
+	for _, witness := range witnesses {
+		m.tasks.Go(func() { opinions <- m.askSilence(m.closeCtx, witness.ID, req) })
+	}
+
+	var count int
+	for range witnesses {
+		opinion := <-opinions
+		if opinion.Answered {
+			return // only links have failed
+		}
+		if opinion.Silent {
+			count++
+		}
+	}
+	m.silences.SetWitnesses(mem.ID, since, count)
+	m.cfg.OnChange()
 }
 
 // beginSilence has mem count as silent until it answers or fails, and reports whether that is news.
@@ -273,9 +316,14 @@ func (m *Membership) beginSilence(mem members.Member, overdue bool) bool {
 		return false
 	}
 
+	now := time.Now()
 	recheckKnocks := farRecheckKnocks
-	if m.isNear(mem) {
+	var heardAt time.Time
+	if _, pulse := m.near(mem); pulse != nil {
 		recheckKnocks = 1
+		if reading, ok := pulse.Read(); ok {
+			heardAt = now.Add(-reading.Quiet)
+		}
 	}
 
 	alive := 1 + len(m.livingOthers())
@@ -285,7 +333,7 @@ func (m *Membership) beginSilence(mem members.Member, overdue bool) bool {
 		limit = alive
 		resetAfter = overdueAfter - overdueChecks
 	}
-	isNews := m.silences.Begin(mem.ID, limit, time.Now())
+	isNews := m.silences.Begin(mem.ID, limit, heardAt, now)
 
 	// Further machines may have stopped, whose neighbours are dead or not allowed to report them.
 	if m.silences.Len() >= min(2, limit) {
@@ -299,6 +347,7 @@ func (m *Membership) beginSilence(mem members.Member, overdue bool) bool {
 	log.Warn("a node is not responding")
 	m.cfg.OnChange()
 
+	m.tasks.Go(func() { m.pollWitnesses(mem, now) })
 	m.tasks.Go(func() {
 		resetData := time.AfterFunc(resetAfter, func() { m.closeUnanswered(m.dataConnsTo(mem.ID)) })
 		defer resetData.Stop()
@@ -320,10 +369,11 @@ func (m *Membership) isLiveBoot(mem members.Member) bool {
 	return newest.Boot == mem.Boot && newest.Status == members.Alive
 }
 
-// awaitAnswer knocks at a silent member until it answers, or until Serf gives it up. Serf takes about detection for that.
+// awaitAnswer knocks at a silent member until it answers, or until Serf gives it up. Serf takes about detection for that, and much
+// longer while most of its probes fail.
 func (m *Membership) awaitAnswer(mem members.Member, knocks int, detection time.Duration) (answered bool) {
 	const longestSuspicion = 6 // times the usual one, if no member confirms it
-	for end := time.Now().Add(longestSuspicion * detection); time.Now().Before(end); {
+	for end := time.Now().Add(longestSuspicion * detection); time.Now().Before(end) || m.serfIsSlowed(); {
 		if !m.isLiveBoot(mem) {
 			return false
 		}

@@ -14,6 +14,9 @@ import (
 //
 // An answer is a sync that this node began after the latest death. Gossip is no evidence, because it reports the deaths of a partition
 // one by one, and shows the remaining members as alive meanwhile.
+//
+// Gossip can take so long that the next member dies first. A member therefore stops counting as soon as half of the members have
+// confirmed its silence. Those that are about to be cut off from this node still reach it, and do not confirm.
 
 const (
 	// RejoinWait is how long the other members get to reconnect once one has. They do not all respond at once when a network recovers.
@@ -32,7 +35,25 @@ type Minority struct {
 // FindMinority returns nil if at least half of the members that may be running have answered this node, both since the given time and
 // since the last of them died. In an even split, it returns nil on both sides.
 func (w *World) FindMinority(since time.Time) *Minority {
-	return w.minorityAmong(since, func(n *Node) bool { return !n.Contact.WrittenOff && !n.Halted })
+	return w.minorityAmong(w.lastVanishedDeath(since), (*Node).MayBeRunning)
+}
+
+// MayBeRunning reports whether the node is a member that is not known to be down.
+func (n *Node) MayBeRunning() bool { return n.IsMember() && !n.Halted && n.isUnaccountedFor() }
+
+// isUnaccountedFor reports whether half of the members have yet to confirm that the node is gone, and it has not said so itself.
+func (n *Node) isUnaccountedFor() bool { return !n.Contact.WrittenOff && !n.Contact.Vanished }
+
+// lastVanishedDeath returns the latest death of a vanished member that is not written off, or the given time if that is later. This node
+// may have been cut off between the silence and the death, so a takeover still needs answers from after the death.
+func (w *World) lastVanishedDeath(since time.Time) time.Time {
+	for _, node := range w.Nodes {
+		needsAnswers := node.Contact.Vanished && !node.Contact.WrittenOff && node.IsMember() && !node.Alive
+		if needsAnswers && node.AbsentSince.After(since) {
+			since = node.AbsentSince
+		}
+	}
+	return since
 }
 
 // minorityAmong is [World.FindMinority] for the members that count.
@@ -78,15 +99,36 @@ func (w *World) NoteAnswers() (neededSince time.Time) {
 	if w.Minority != nil {
 		noteLateMembers(w)
 	}
+	noteVanished(w)
 
 	// Halted members count here, since they may start again out of this node's reach.
-	if minority := w.minorityAmong(time.Time{}, func(n *Node) bool { return !n.Contact.WrittenOff }); minority != nil {
+	if minority := w.minorityAmong(w.lastVanishedDeath(time.Time{}), (*Node).isUnaccountedFor); minority != nil {
 		return minority.Since
 	}
 	for _, node := range w.Nodes {
 		node.Contact.WrittenOff = !node.Alive
 	}
 	return time.Time{}
+}
+
+// noteVanished marks the silent members whose witnesses, together with this node, are half of the members that may be running.
+func noteVanished(w *World) {
+	members := CountMayBeRunning(w.Nodes)
+	for _, node := range w.Nodes {
+		if node.Witnesses > 0 && 2*(node.Witnesses+1) >= members {
+			node.Contact.Vanished = true
+		}
+	}
+}
+
+// CountMayBeRunning returns how many of the nodes are members that may be running.
+func CountMayBeRunning(nodes map[api.NodeID]*Node) (count int) {
+	for _, node := range nodes {
+		if node.MayBeRunning() {
+			count++
+		}
+	}
+	return count
 }
 
 // noteLateMembers marks the members that should have answered by now.

@@ -18,6 +18,7 @@ import (
 //	g  is alive only in gossip          h  is dead, and its host shows that
 //	s  has answered, but is silent now  w  is dead and written off
 //	r  has answered, after a partition  x  was removed
+//	v  is dead, and had vanished before
 func membersAfterDeath(others string) *world.World {
 	death := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	w := &world.World{Self: "self", Now: death.Add(30 * time.Second)}
@@ -37,6 +38,7 @@ func membersAfterDeath(others string) *world.World {
 
 		node.Halted = letter == 'h'
 		node.Contact.WrittenOff = letter == 'w'
+		node.Contact.Vanished = letter == 'v'
 		if letter == 's' {
 			node.SilentSince = w.Now
 		}
@@ -66,6 +68,9 @@ func TestMinority(t *testing.T) {
 		{name: "one is halted, and two have vanished", others: "hdd", minority: true},
 		{name: "the last of four deaths in turn", others: "wwwd", writesOff: true},
 		{name: "cut off after an earlier death", others: "wddd", minority: true},
+		{name: "the last of four deaths before their verdicts", others: "vvvd", writesOff: true},
+		{name: "cut off between a silence and its verdict", others: "gggv", minority: true},
+		{name: "two die together after two in turn", others: "vvdd", minority: true},
 		{name: "the lost members were removed", others: "xxxd", writesOff: true},
 		{name: "some are back after a partition", others: "rrrd", minority: true},
 		{name: "all are back after a partition", others: "rrrr"},
@@ -82,6 +87,29 @@ func TestMinority(t *testing.T) {
 				t.Errorf("the last member: got written off %v, want %v", got, test.writesOff)
 			}
 		})
+	}
+}
+
+func TestVanished(t *testing.T) {
+	for _, test := range []struct {
+		name, others string
+		witnesses    int
+		want         bool
+	}{
+		{name: "one of five", others: "saaa", witnesses: 3, want: true},
+		{name: "two of five at once", others: "ssaa", witnesses: 2, want: true},
+		{name: "three of five at once", others: "sssa", witnesses: 1},
+		{name: "the third of five in turn", others: "svva", witnesses: 1, want: true},
+		{name: "after two were killed", others: "shha", witnesses: 1, want: true},
+		{name: "another member reaches it", others: "saaa"},
+		{name: "nobody is left to confirm", others: "s"},
+	} {
+		w := membersAfterDeath(test.others)
+		w.Nodes["0"].Witnesses = test.witnesses
+		w.NoteAnswers()
+		if got := w.Nodes["0"].Contact.Vanished; got != test.want {
+			t.Errorf("%s: got vanished %v, want %v", test.name, got, test.want)
+		}
 	}
 }
 
