@@ -291,3 +291,64 @@ func TestClusterMissedRunNeedsHalfOfAllMembers(t *testing.T) {
 		}
 	})
 }
+
+// withStoppedAgent stops the agent of a single worker's node, and lets the others wait until they would have replaced the worker.
+func withStoppedAgent(t *testing.T, nodes int, test func(t *testing.T, c *peertest.Cluster, owner *peertest.Node)) {
+	peertest.Test(t, peertest.Options{Nodes: nodes}, func(t *testing.T, c *peertest.Cluster) {
+		c.Run(time.Minute, peertest.Service("worker", 1))
+		owner := c.OwnerOf("worker.0")
+		owner.Stop()
+		c.NoStarts(3*time.Minute, "while the agent is stopped")
+		test(t, c, owner)
+	})
+}
+
+func TestClusterWorkerStaysWithStoppedAgent(t *testing.T) {
+	for _, nodes := range []int{2, 3} {
+		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			withStoppedAgent(t, nodes, func(t *testing.T, c *peertest.Cluster, owner *peertest.Node) {
+				began := c.Now()
+				c.Restart(c.Rest(owner)...)
+				c.Pass(3 * time.Minute)
+
+				alerts, err := c.Rest(owner)[0].Agent.Alerts(t.Context())
+				testkit.Must(t, err)
+				advises := func(a api.Alert) bool {
+					return a.Kind == api.AlertTaskUnserved && strings.Contains(a.Message, "orch node rm "+owner.Name)
+				}
+				if !slices.ContainsFunc(alerts, advises) {
+					t.Errorf("got the alerts %+v, want task_unserved with the way to move the task", alerts)
+				}
+
+				owner.Start()
+				c.Settle(time.Minute, c.Nodes...)
+				c.WantStarts(began, 0, "after a restart of the other agents, and the return of the stopped one")
+
+				// The stop is over, so it does not excuse a crash.
+				c.Kill(owner)
+				c.Within(15*time.Second, "the worker is replaced", peertest.Running(1, "worker", c.Rest(owner)...))
+			})
+		})
+	}
+}
+
+func TestClusterWorkerLeavesStoppedAgent(t *testing.T) {
+	for name, event := range map[string]func(*peertest.Cluster, *peertest.Node){
+		"the host loses power": func(c *peertest.Cluster, owner *peertest.Node) { c.Net.Unplug(owner.Name) },
+		"the host reboots": func(c *peertest.Cluster, owner *peertest.Node) {
+			isolate(c, owner)
+			c.Pass(5 * time.Second)
+			c.Heal()
+		},
+		"the node is removed": func(c *peertest.Cluster, owner *peertest.Node) {
+			c.Did(c.Rest(owner)[0].Agent.RemoveNode(c.T.Context(), owner.Name, api.NodeRemoval{}))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withStoppedAgent(t, 3, func(_ *testing.T, c *peertest.Cluster, owner *peertest.Node) {
+				event(c, owner)
+				c.Within(10*time.Second, "the worker is replaced", peertest.Running(1, "worker", c.Rest(owner)...))
+			})
+		})
+	}
+}

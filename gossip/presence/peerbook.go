@@ -32,6 +32,8 @@ type bookPeer struct {
 	Earlier []netip.AddrPort `json:"earlier,omitempty"` // latest first; never changed in place
 
 	PeerPort uint16 `json:"peer_port,omitempty"` // 0 if this node could not dial it at Addr
+
+	StoppedBoot string `json:"stopped_boot,omitempty"` // set while [members.Route.Stopped] is
 }
 
 // movedTo returns p with addr as the current address. It keeps the former addresses, because some
@@ -42,7 +44,7 @@ func (p bookPeer) movedTo(addr netip.AddrPort, now time.Time) bookPeer {
 		earlier = slices.DeleteFunc(append([]netip.AddrPort{p.Addr}, earlier...), func(a netip.AddrPort) bool { return a == addr })
 		earlier = earlier[:min(len(earlier), maxEarlier)]
 	}
-	return bookPeer{Addr: addr, Seen: now.UTC().Round(time.Second), Earlier: earlier}
+	return bookPeer{Addr: addr, Seen: now.UTC().Round(time.Second), Earlier: earlier, StoppedBoot: p.StoppedBoot}
 }
 
 // peerBook remembers every node that was seen alive and has not left. With it, a cluster whose

@@ -166,6 +166,10 @@ func (l *Loop) SayGoodbye(keepsProxying, hostStops bool) {
 // serveGoodbye tells the core that the calling agent is stopping and expects to return.
 func (l *Loop) serveGoodbye(ctx context.Context, req rpc.GoodbyeRequest) (rpc.Empty, error) {
 	l.state.Membership.WatchRestart(string(rpc.From(ctx)), req.Boot, req.For)
+	if !req.Lingers && !req.HostStops {
+		l.state.Membership.WatchStop(string(rpc.From(ctx)), req.Boot)
+	}
+
 	l.state.Update(func(c *core.Core) {
 		c.Peers.NoteRestartAnnouncement(rpc.From(ctx), req.Boot, req.For, time.Now())
 		if req.Lingers {

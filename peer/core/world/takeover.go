@@ -146,15 +146,34 @@ func noteLateMembers(w *World) {
 	}
 }
 
-// WhyNoTakeover returns a reason if this node must not place the slot, because members out of its reach may be running it.
+// WhyNoTakeover returns a reason if this node must not place the slot, because its task was left running, or members out of its reach may
+// be running it.
 func (w *World) WhyNoTakeover(job *record.Job, key record.SlotKey) *reason.Reason {
-	if w.Minority == nil || !mustNotRepeat(w, job, w.AssignmentOf(key)) {
+	task := w.AssignmentOf(key)
+	if w.IsLeftRunning(job, task) {
+		return reason.New(reason.LeftRunning, w.NameOf(task.Owner()))
+	}
+
+	if w.Minority == nil || !mustNotRepeat(w, job, task) {
 		return nil
 	}
 	if !w.Minority.mayRun(w, job, key) || !w.Minority.mayKnow(w, job) {
 		return nil
 	}
 	return w.Minority.describe(reason.NoTakeover)
+}
+
+// IsLeftRunning reports whether the task is a single worker that keeps running without an agent. The task may be nil.
+func (w *World) IsLeftRunning(job *record.Job, task *record.Assignment) bool {
+	if task == nil || task.State != api.Running {
+		return false
+	}
+	if owner := w.Node(task.Owner()); !owner.AgentStopped || !owner.IsMember() {
+		return false
+	}
+
+	// A task with data follows the data, and a lease stops it before a failover. A sidecar follows the owner of its network.
+	return IsSingleWorker(&job.Spec, task) && w.Holders(job, task.Key) == nil
 }
 
 // mustNotRepeat reports whether only a node with half of the members may place the task again. The task may be nil.
