@@ -40,8 +40,8 @@ func (c *Client) attemptUnlessHung(e *endpoint, q request, req *http.Request, an
 	// A check precedes each write, since a frozen node could still apply the write much later.
 	if err == nil && !isRead(q.method) {
 		err = e.checkHealth(ctx)
-		if q.opts.Key == "" {
-			stopChecks() // the write cannot be repeated, so it gets all the time
+		if q.opts.Key == "" || q.oneNode {
+			stopChecks() // no other node may get the write, so it gets all the time
 		}
 	}
 

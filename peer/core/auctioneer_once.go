@@ -57,7 +57,7 @@ func (au *Auctioneer) atMostOnceJob(award bidding.Award) (*record.Job, bool) {
 // NoteAward records which node is being offered the tasks of a job that runs at most once. It returns the award with the
 // new records attached, and the records' keys. Awards for other jobs are returned unchanged.
 //
-// The caller must wait until the records are on [Peers.AwardDisks] disks before it sends the award. After a refusal, the
+// The caller must wait until the records are on [Peers.LeastAwardDisks] disks before it sends the award. After a refusal, the
 // award must not be sent.
 func (au *Auctioneer) NoteAward(
 	recipient api.NodeID, award bidding.Award, now time.Time,

@@ -5,6 +5,7 @@ import (
 
 	"github.com/exitae337/orchestergo/api"
 	"github.com/exitae337/orchestergo/gossip"
+	"github.com/exitae337/orchestergo/peer/core/record"
 	"github.com/exitae337/orchestergo/peer/core/world"
 )
 
@@ -51,6 +52,25 @@ func (p *Peers) AwardDisks(now time.Time) int {
 		return durableDisks - 1
 	}
 	return p.DurableDisks(now)
+}
+
+// LeastAwardDisks returns how many of the [Peers.AwardDisks] a job cannot do without. For a command, that is half of the members that
+// may be running, as for a takeover. The job may be nil.
+func (p *Peers) LeastAwardDisks(job *record.Job, now time.Time) int {
+	wanted := p.AwardDisks(now)
+	if job == nil || !job.Spec.IsCommand() {
+		return wanted
+	}
+
+	// Another node may replace the awarder of a rerun, and relies on finding the award.
+	for key, task := range p.index.Slots.Get(job.Spec.Name) {
+		if key.Incarnation == job.Incarnation() && task.Reruns() > 0 {
+			return wanted
+		}
+	}
+
+	half := (world.CountMayBeRunning(p.nodes(now)) + 1) / 2
+	return min(wanted, max(half, 1))
 }
 
 // forgetAfter is the default of Config.Forget: how long a member can be absent before tombstones are dropped without its

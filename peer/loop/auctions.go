@@ -188,7 +188,7 @@ func (l *Loop) beforeAward(ctx context.Context, winner api.NodeID, draft bidding
 // winner. The record must survive a failure of this node, or another node could place the task again.
 func (l *Loop) persistAward(ctx context.Context, job string, winner api.NodeID, award bidding.Award) (bidding.Award, *api.Refusal) {
 	// Check that enough nodes are storing records, to avoid writing an award record that they would not receive.
-	if refusal := l.awaitDisks(ctx, record.JobKey(job)); refusal != nil {
+	if refusal := l.awaitDisks(ctx, job, record.JobKey(job)); refusal != nil {
 		return award, refusal
 	}
 
@@ -205,13 +205,37 @@ func (l *Loop) persistAward(ctx context.Context, job string, winner api.NodeID, 
 	}
 
 	// If this fails, the award is never sent, and the winner declines the recorded award after a while.
-	return recorded, l.awaitDisks(ctx, keys...)
+	if refusal := l.awaitDisks(ctx, job, keys...); refusal != nil {
+		return recorded, refusal
+	}
+
+	l.offerToMoreDisks(ctx, job, keys)
+	return recorded, nil
+}
+
+// optionalDisksWait is how long the award of a command waits for the disks that it can do without.
+const optionalDisksWait = 500 * time.Millisecond
+
+// offerToMoreDisks stores the award of a command on as many nodes as that of any at-most-once job, if they respond in time.
+func (l *Loop) offerToMoreDisks(ctx context.Context, job string, keys []string) {
+	var wanted, least int
+	l.state.Read(func(c *core.Core) {
+		wanted = c.Peers.AwardDisks(time.Now())
+		least = c.Peers.LeastAwardDisks(c.Table.Job(job), time.Now())
+	})
+	if least == wanted {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, optionalDisksWait)
+	defer cancel()
+	_, _ = l.state.Table.CountDisks(ctx, wanted, keys...) // the award is sent in any case
 }
 
 // awaitDisks waits until enough nodes have stored the given records to safely place a task that runs at most once. It
 // returns a refusal if too few nodes confirm the write.
-func (l *Loop) awaitDisks(ctx context.Context, keys ...string) *api.Refusal {
-	wanted := l.state.Get(func(c *core.Core) int { return c.Peers.AwardDisks(time.Now()) })
+func (l *Loop) awaitDisks(ctx context.Context, job string, keys ...string) *api.Refusal {
+	wanted := l.state.Get(func(c *core.Core) int { return c.Peers.LeastAwardDisks(c.Table.Job(job), time.Now()) })
 	ack, err := l.state.Table.CountDisks(ctx, wanted, keys...)
 	if err == nil && ack.Disks >= wanted {
 		return nil

@@ -157,7 +157,7 @@ func (s *State) prepare(ctx context.Context, w *jobWrite) (err error) {
 			return w.tooFewNodes
 		}
 		w.hasPolled = true
-		w.tooFewNodes = s.pollRecorders(ctx, name) // the next pass may find that the request is a retry
+		w.tooFewNodes = s.pollRecorders(ctx, w) // the next pass may find that the request is a retry
 	}
 }
 
@@ -172,9 +172,17 @@ func (w *jobWrite) startsAtMostOnce() bool {
 
 // pollRecorders fetches an at-most-once job from as many nodes as must record its start, or fails with [api.TooFewNodes]. A node that
 // reaches fewer could start the job only later, and cannot tell whether the others have already run it for the same request.
-func (s *State) pollRecorders(ctx context.Context, name string) error {
-	wanted := s.Get(func(c *core.Core) int { return c.Peers.AwardDisks(time.Now()) })
-	responded := s.Table.Poll(ctx, record.JobTopic(name), wanted)
+func (s *State) pollRecorders(ctx context.Context, w *jobWrite) error {
+	recorders := func(c *core.Core) int {
+		if w.change.Spec() == nil {
+			return c.Peers.AwardDisks(time.Now()) // a client does not know that it restarts a command, and may retry at any node
+		}
+		return c.Peers.LeastAwardDisks(w.next, time.Now())
+	}
+	responded := s.Table.Poll(ctx, record.JobTopic(w.change.Name), s.Get(recorders))
+
+	// Members may have turned out to be down during the poll.
+	wanted := s.Get(recorders)
 	if responded >= wanted {
 		return nil
 	}

@@ -23,12 +23,13 @@ var checkedLabels = map[string]string{
 
 // freeLabels has the other names with the prefix "orch.", by the reason why any token may set them on its jobs.
 var freeLabels = map[string]string{
-	"only commands read it":                      `origin build pre-start manual run node-directory`,
-	"it is a detail of orch.pre-start.of":        `pre-start.stops pre-start.image`,
-	"it describes mounts, which are checked":     `like one-off`,
-	"it affects the job's own ports and domains": `expose guarded-paths former-auth-ports`,
-	"it only adds a hint to a message":           `read-only-copies`,
-	"it is not a label":                          `bash fish sock ignored refused`,
+	"only commands read it":                               `origin build pre-start manual run node-directory`,
+	"it is a detail of orch.pre-start.of":                 `pre-start.stops pre-start.image`,
+	"it describes mounts, which are checked":              `like one-off`,
+	"it affects the job's own ports and domains":          `expose guarded-paths former-auth-ports`,
+	"it affects only how the job's own start is recorded": `command`,
+	"it only adds a hint to a message":                    `read-only-copies`,
+	"it is not a label":                                   `bash fish sock ignored refused`,
 
 	"nodes set it in the engine, and container_labels refuses the prefix": `files cluster job life slot epoch task node boot template_hash
 		lock resources ports stop_timeout signature healthcheck network.cluster network.node network.folder carrier path made keep

@@ -91,7 +91,12 @@ func (op *operation) applyAsRelease(ctx context.Context, c console.Client) error
 	}
 
 	op.plan.mayUndo = op.plan.rollsBackOnFailure() && op.releases.mayHaveGoodRelease(ctx, c)
+	before := op.plan.storedJobs()
 	applyErr := op.applier.apply(ctx, c)
+	if op.releases.discardIfRefused(ctx, c, applyErr, before) {
+		return applyErr
+	}
+
 	outcome := op.releases.outcome(ctx, applyErr)
 	op.releases.end(ctx, outcome)
 	if applyErr == nil {

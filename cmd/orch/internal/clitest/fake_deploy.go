@@ -36,7 +36,7 @@ func (f *Fake) EndRelease(_ context.Context, _ string, e api.ReleaseEnd) ([]api.
 	switch {
 	case e.Outcome == api.DeployFailed:
 		f.releases[0].State = api.ReleaseFailed
-	case len(f.Calls) == f.writesBeforeRelease:
+	case e.Outcome == api.DeployRefused, len(f.Calls) == f.writesBeforeRelease:
 		f.releases = f.releases[1:]
 	case e.Outcome == api.DeploySucceeded:
 		for i := range f.releases {

@@ -107,6 +107,9 @@ func (r *Run) jobLike(ctx context.Context, job api.Job, words []string) (api.Job
 	if len(like.AnonymousVolumes()) > 0 { // as with docker compose run, the command gets new ones
 		job.Labels = withLabel(job.Labels, api.LabelLike, cmp.Or(like.Labels[api.LabelLike], name))
 	}
+	if !job.IsCommand() {
+		job.Labels = withLabel(job.Labels, api.LabelCommand, "true")
+	}
 
 	for _, v := range like.Volumes { // -v and --mount add to them, as with docker compose run
 		if !slices.ContainsFunc(job.Volumes, func(own api.Volume) bool { return own.Target == v.Target }) {
