@@ -114,8 +114,17 @@ func (w *World) NoteAnswers() (neededSince time.Time) {
 // noteVanished marks the silent members whose witnesses, together with this node, are half of the members that may be running.
 func noteVanished(w *World) {
 	members := CountMayBeRunning(w.Nodes)
+	var responding int
 	for _, node := range w.Nodes {
-		if node.Witnesses > 0 && 2*(node.Witnesses+1) >= members {
+		if node.MayBeRunning() && node.Alive && !node.IsSilent() {
+			responding++
+		}
+	}
+
+	for _, node := range w.Nodes {
+		// A witness that has stopped since then no longer counts as a member, so it must not count as a vote either.
+		votes := min(node.Witnesses+1, responding)
+		if node.Witnesses > 0 && 2*votes >= members {
 			node.Contact.Vanished = true
 		}
 	}

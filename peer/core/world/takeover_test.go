@@ -101,6 +101,7 @@ func TestVanished(t *testing.T) {
 		{name: "three of five at once", others: "sssa", witnesses: 1},
 		{name: "the third of five in turn", others: "svva", witnesses: 1, want: true},
 		{name: "after two were killed", others: "shha", witnesses: 1, want: true},
+		{name: "the only witness has stopped since", others: "sssh", witnesses: 1},
 		{name: "another member reaches it", others: "saaa"},
 		{name: "nobody is left to confirm", others: "s"},
 	} {
