@@ -64,6 +64,11 @@ type link struct {
 	syncing     int           // the number of the running sync; 0 for none
 	route       members.Route // of the connection, or of the last one
 	out         outbox
+
+	cutAt       time.Duration // since when no packet passes, if the plan is hasty; 0 while they do
+	polled      bool          // the other members were asked to confirm the node's silence
+	witnesses   int           // how many did
+	stoppedBoot string        // the boot that left its tasks running, while its host refuses connections
 }
 
 // epoch is the time at which every run begins.

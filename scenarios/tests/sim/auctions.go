@@ -140,14 +140,14 @@ func (a *agent) award(au *auction, to api.NodeID, aw bidding.Award) {
 		a.sendAward(au, to, aw)
 		return
 	}
-	a.confirm([]string{record.JobKey(job)}, func() {
+	a.confirm(job, []string{record.JobKey(job)}, func() {
 		aw, keys, refusal := a.core.Auctioneer.NoteAward(to, aw, a.now())
 		a.flush()
 		if refusal != nil {
 			a.apply(au, au.HandleOutcomes(to, aw.Seq, aw.Refused(refusal), a.now()))
 			return
 		}
-		a.confirm(keys, func() { a.sendAward(au, to, aw) })
+		a.confirm(job, keys, func() { a.sendAward(au, to, aw) })
 	})
 }
 

@@ -40,6 +40,7 @@ type host struct {
 	left     bool   // it has left for good, and is not started again
 
 	unpluggedAt time.Duration // when the host lost power on the others' subnet; 0 if it has not
+	detachedAt  time.Duration // when the host lost that subnet, while it kept its carrier; 0 if it has not
 
 	loss    *world.TableLoss // the note that its table is lost; nil if it is not
 	amnesic bool             // all tables are lost, and no user has given up this one

@@ -23,6 +23,7 @@ func (a *agent) view() {
 	}
 	changed = a.misses() || changed
 	a.connections()
+	a.watchHosts()
 	if own := a.link(a.id); own.tagsVersion != a.tagsVersion {
 		a.members[a.id].Tags = a.tags
 		own.tagsVersion = a.tagsVersion
@@ -48,7 +49,7 @@ func (a *agent) misses() (changed bool) {
 			m.Status = members.Left
 			m.Since = a.now()
 			changed = true
-		case s.now < a.wrong[id], s.now-a.link(id).seen >= detection && !a.spares(m):
+		case s.now < a.wrong[id], s.now-a.link(id).seen >= s.verdictAfter() && !a.spares(m):
 			m.Status = members.Failed
 			m.Since = a.now()
 			changed = true

@@ -157,7 +157,7 @@ func (s *Sim) store(at *host, what string, r gossip.Record, with ...gossip.Recor
 
 // confirm calls done when the records of the keys are on as many disks as an award needs. That may
 // never happen.
-func (a *agent) confirm(keys []string, done func()) {
+func (a *agent) confirm(job string, keys []string, done func()) {
 	if len(keys) == 0 {
 		done()
 		return
@@ -166,7 +166,7 @@ func (a *agent) confirm(keys []string, done func()) {
 	for i, key := range keys {
 		recs[i], _ = a.table.Get(key)
 	}
-	left := a.core.Peers.AwardDisks(a.now())
+	left := a.core.Peers.LeastAwardDisks(a.core.Table.Job(job), a.now())
 	count := func() {
 		left--
 		if left == 0 {

@@ -16,13 +16,15 @@ type Plan struct {
 	Core   []int  // hosts that are healed at the end, while the rest stays broken; nil means all
 	Rest   []Step // how the rest stays broken; a host without a step is cut off
 
-	homes     []int // the home of each host, or 0 for a server; nil if no host is behind NAT
-	noise     noise
-	retention time.Duration
-	forget    time.Duration // after which an absent member does not count; 0 is a week
-	overtime  time.Duration // how long the chaos continues after chaosEnds
-	noLies    bool          // the detector of silence reports only hosts that it has not heard
-	minority  minority      // the hosts that must not repeat the others' work; zero if there are none
+	homes        []int // the home of each host, or 0 for a server; nil if no host is behind NAT
+	noise        noise
+	retention    time.Duration
+	forget       time.Duration // after which an absent member does not count; 0 is a week
+	overtime     time.Duration // how long the chaos continues after chaosEnds
+	noLies       bool          // the detector of silence reports only hosts that it has not heard
+	lateVerdicts time.Duration // how much longer gossip takes to find a node dead during the chaos
+	hasty        bool          // every agent detects silence, and even if only its own link to the node has failed
+	minority     minority      // the hosts that must not repeat the others' work; zero if there are none
 	promises
 }
 

@@ -36,10 +36,7 @@ var _ = register(Script{
 	},
 	steps: map[string]func(*Sim, *host, Step){
 		"vanish": func(s *Sim, h *host, _ Step) { s.vanish(h) },
-		"unplug": func(s *Sim, h *host, _ Step) {
-			s.vanish(h)
-			h.unpluggedAt = s.now
-		},
+		"unplug": func(s *Sim, h *host, _ Step) { s.unplug(h) },
 		"expect": func(s *Sim, h *host, st Step) {
 			for _, c := range h.engine.containers {
 				if c.Labels.Job == st.Job && h.runs(c) {

@@ -29,6 +29,7 @@ func (a *agent) routeTo(id api.NodeID) members.Route {
 	s, l := a.sim, a.link(id)
 	route := l.route
 	route.Halted = a.findsHalted(id)
+	route.Stopped = l.stoppedBoot != "" && l.stoppedBoot == a.members[id].Boot
 	if route != (members.Route{}) || !s.detectsSilence() {
 		return route
 	}
@@ -36,13 +37,19 @@ func (a *agent) routeTo(id api.NodeID) members.Route {
 	switch {
 	case s.now-l.seen >= silentAfter:
 		route.SilentSince = a.now().Add(l.seen + silentAfter - s.now)
+	case l.cutAt > 0 && s.now-l.cutAt >= silentAfter:
+		route.SilentSince = a.now().Add(l.cutAt + silentAfter - s.now)
 	case s.busy() && a.liesAbout(id, s.now):
 		route.SilentSince = a.now().Add(s.now.Truncate(liePeriod) - s.now)
+	default:
+		return route
 	}
+
+	route.Witnesses = l.witnesses
 	return route
 }
 
-func (s *Sim) detectsSilence() bool { return s.plan.Seed%2 == 1 }
+func (s *Sim) detectsSilence() bool { return s.plan.Seed%2 == 1 || s.plan.hasty }
 
 // liesAbout reports whether the agent's detector takes a node for silent without cause at a time during the chaos. The lies come from a
 // hash, so that they change no other draw of the run.

@@ -22,12 +22,78 @@ func (a *agent) findsHalted(id api.NodeID) bool {
 	if h == nil || a.holdsAlive(id) {
 		return false
 	}
-	if h.unpluggedAt > 0 && h.agent == nil {
-		return s.now-h.unpluggedAt >= lookupTime
+
+	// All hosts that are unplugged or detached are on one subnet with a router.
+	isDetached := func(h *host) bool { return h.detachedAt > 0 && s.busy() && s.now-h.detachedAt >= lookupTime }
+	isUnplugged := h.unpluggedAt > 0 && h.agent == nil
+	if isDetached(h) || isDetached(a.host) || isUnplugged && s.now-h.unpluggedAt >= lookupTime {
+		reachesRouter := a.host.detachedAt == 0 || !s.busy()
+		return members.FailedLookup{OnWorkingLAN: true, HasDefaultRoute: true, RouterAnswers: reachesRouter}.ProvesMissing()
+	}
+	if isUnplugged {
+		return false
 	}
 
 	result := s.dial(a.host, id)
 	return result == members.ProbeRefused || result == members.ProbeOpen && !h.awake()
+}
+
+// verdictAfter returns how long gossip needs now to find a node dead.
+func (s *Sim) verdictAfter() time.Duration {
+	if s.busy() {
+		return detection + s.plan.lateVerdicts
+	}
+	return detection
+}
+
+// watchHosts has the agent's new silences confirmed, and notices when the host of a stopped agent no longer answers.
+func (a *agent) watchHosts() {
+	s := a.sim
+	for _, h := range s.hosts {
+		if h == a.host || a.members[h.id] == nil {
+			continue
+		}
+
+		l := a.link(h.id)
+		if s.dial(a.host, h.id) != members.ProbeUnclear {
+			l.cutAt = 0
+		} else {
+			l.stoppedBoot = ""
+			if s.plan.hasty && l.cutAt == 0 {
+				l.cutAt = s.now
+			}
+		}
+
+		isSilent := a.holdsAlive(h.id) && !a.routeTo(h.id).SilentSince.IsZero()
+		if !isSilent {
+			l.witnesses = 0
+		} else if !l.polled {
+			l.witnesses = a.pollWitnesses(h)
+		}
+		l.polled = isSilent
+	}
+}
+
+// pollWitnesses returns the value of [members.Route.Witnesses] for a host that has fallen silent.
+func (a *agent) pollWitnesses(silent *host) (count int) {
+	s := a.sim
+	for _, h := range s.hosts {
+		responds := h != a.host && h.awake() && a.link(h.id).connected && s.linked(a.host, h)
+		if !responds || h == silent || !h.dials(silent) {
+			continue
+		}
+		if s.dial(h, silent.id) != members.ProbeUnclear {
+			return 0
+		}
+		count++
+	}
+	return count
+}
+
+// unplug ends a host for good, as a power cut on the others' subnet does.
+func (s *Sim) unplug(h *host) {
+	s.vanish(h)
+	h.unpluggedAt = s.now
 }
 
 // vanish ends a host for good without any answer, as a power cut behind a router does.
