@@ -67,6 +67,16 @@ func (l *Lab) Mend(ctx context.Context, cuts ...*Cut) error {
 	})
 }
 
+// Detach takes a node off its switch for good. Its interface keeps its carrier, like that of a virtual machine whose host has lost the
+// network. The lab must have been made with [Config.Network].
+func (l *Lab) Detach(ctx context.Context, n *Node) error {
+	if !l.cfg.Network {
+		return errors.New("detach: the lab has no network of its own")
+	}
+	l.logf("detach %s", n.Name)
+	return n.sw.ns.run(ctx, "", "ip", "link", "set", "dev", n.Name, "nomaster")
+}
+
 // Slow adds the duration by to every round trip to a node, in place of any earlier delay; 0 removes the delay. The lab must have
 // been made with [Config.Network].
 func (l *Lab) Slow(ctx context.Context, n *Node, by time.Duration) error {

@@ -3,9 +3,11 @@ package nodes_test
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io/fs"
 	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,6 +16,7 @@ import (
 	"time"
 
 	"github.com/exitae337/orchestergo/api"
+	"github.com/exitae337/orchestergo/runtime/util/timing"
 	"github.com/exitae337/orchestergo/scenarios/lab"
 	"github.com/exitae337/orchestergo/scenarios/tests/rig"
 )
@@ -27,8 +30,8 @@ type recordedWork struct {
 	spare []*lab.Node // the nodes that have neither the worker nor the batch task
 }
 
-func startRecordedWork(t *testing.T) (context.Context, *recordedWork) {
-	ctx, l := startUnpluggable(t, 5, lab.Config{})
+func startRecordedWork(t *testing.T, cfg lab.Config) (context.Context, *recordedWork) {
+	ctx, l := startUnpluggable(t, 5, cfg)
 	w := &recordedWork{Lab: l, diary: filepath.Join(l.Dir(), "diary"), spare: l.Nodes()}
 	first := l.Nodes()[0]
 	recording := func(name string, kind api.JobType) api.Job {
@@ -89,6 +92,17 @@ func (w *recordedWork) awaitRuns(ctx context.Context, t *testing.T, want map[str
 	rig.Eventually(ctx, t, "the jobs have run", rig.Patience, func(context.Context) error { return w.checkRuns(want) })
 }
 
+// awaitFailures waits until n has given up so many nodes.
+func awaitFailures(ctx context.Context, t *testing.T, n *lab.Node, want int) {
+	t.Helper()
+	rig.Eventually(ctx, t, n.Name+" gives up the majority", rig.Patience, func(ctx context.Context) error {
+		if got := countEvents(ctx, t, n, api.EventNodeFailed); got < want {
+			return fmt.Errorf("got %d failed nodes, want %d", got, want)
+		}
+		return nil
+	})
+}
+
 func TestCutOffNodeRepeatsNoWork(t *testing.T) { testCutOff(t, 1) }
 
 func TestCutOffPairRepeatsNoWork(t *testing.T) { testCutOff(t, 2) }
@@ -96,19 +110,14 @@ func TestCutOffPairRepeatsNoWork(t *testing.T) { testCutOff(t, 2) }
 // testCutOff cuts off so many of five nodes, until they have given up all others and the scheduled run is overdue.
 func testCutOff(t *testing.T, count int) {
 	idle := rig.ParallelLong(t)
-	ctx, w := startRecordedWork(t)
+	ctx, w := startRecordedWork(t, lab.Config{})
 	minority := w.spare[:count]
 	majority := slices.DeleteFunc(w.Nodes(), func(n *lab.Node) bool { return slices.Contains(minority, n) })
 
 	must(t, w.Cut(ctx, &lab.Cut{From: minority, To: majority, BothWays: true, Loss: lab.Silence}))
 	idle()
 	for _, n := range minority {
-		rig.Eventually(ctx, t, n.Name+" gives up the majority", rig.Patience, func(ctx context.Context) error {
-			if got := countEvents(ctx, t, n, api.EventNodeFailed); got < len(majority) {
-				return fmt.Errorf("got %d failed nodes, want %d", got, len(majority))
-			}
-			return nil
-		})
+		awaitFailures(ctx, t, n, len(majority))
 	}
 	serves(ctx, t, w.Lab, "site", 2, minority)
 
@@ -121,17 +130,103 @@ func testCutOff(t *testing.T, count int) {
 	must(t, lab.Throughout(ctx, 2*time.Second, func() error { return w.checkRuns(once) }))
 }
 
-func TestLastNodeTakesOverFromKilled(t *testing.T) { testLastNode(t, (*lab.Lab).KillHosts) }
+// besideARouter configures a lab whose nodes share a subnet with their default router.
+func besideARouter() lab.Config { return lab.Config{Places: []lab.Place{lab.Home1}} }
 
-func TestLastNodeTakesOverFromUnplugged(t *testing.T) { testLastNode(t, (*lab.Lab).UnplugHosts) }
+// All address lookups of a node that has lost its subnet fail, as if the others had lost power.
+func TestCutOffNodeWithCarrierRepeatsNoWork(t *testing.T) {
+	idle := rig.ParallelLong(t)
+	ctx, w := startRecordedWork(t, besideARouter())
+	alone := w.spare[0]
+
+	must(t, w.Detach(ctx, alone))
+	idle()
+	awaitFailures(ctx, t, alone, 4)
+	serves(ctx, t, w.Lab, "site", 2, []*lab.Node{alone})
+
+	once := map[string]int{"worker": 1, "batch": 1, "nightly": 1}
+	w.awaitRuns(ctx, t, once)
+	must(t, lab.Throughout(ctx, 15*time.Second, func() error { return w.checkRuns(once) }))
+}
+
+var (
+	powerOrders = flag.Uint64("power.orders", 1, "how many orders TestNodesLosePowerInTurn draws")
+	powerSeed   = flag.Uint64("power.seed", 1, "the seed of its first order")
+)
+
+// Four of five nodes lose power, five to twenty seconds apart. A router is between any two, so no address lookup shows a death.
+func TestNodesLosePowerInTurn(t *testing.T) {
+	idle := rig.ParallelLong(t)
+	idle() // the nodes mostly wait
+	for i := range *powerOrders {
+		seed := *powerSeed + i
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			testPowerCutsInTurn(t, rand.New(rand.NewPCG(seed, 0)))
+		})
+	}
+}
+
+func testPowerCutsInTurn(t *testing.T, rng *rand.Rand) {
+	ctx, l := startUnpluggable(t, 5, lab.Config{Places: []lab.Place{lab.Public}})
+	nodes := l.Nodes()
+	rng.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	last := nodes[4]
+
+	batch := smallSleeper("batch", 3)
+	batch.Type = api.BatchJob
+	jobs := []api.Job{smallSleeper("site", 2), batch}
+	for i := range nodes {
+		jobs = append(jobs, smallSleeper(fmt.Sprint("worker", i), 1))
+	}
+	for i, job := range jobs {
+		rig.Submit(ctx, t, nodes[i%len(nodes)], job)
+		serves(ctx, t, l, job.Name, job.Replicas, nodes)
+	}
+
+	trace := filepath.Join(l.Dir(), "report")
+	report := smallSleeper("report", 1)
+	report.Type, report.Schedule, report.Command = api.BatchJob, "* * * * *", []string{"touch", trace}
+	rig.Submit(ctx, t, nodes[0], report)
+
+	var cutAt time.Time
+	for _, n := range nodes[:4] {
+		// Half of the gaps are the shortest, which is the hardest.
+		gap := 5*time.Second + time.Duration(rng.IntN(2)*rng.IntN(16))*time.Second
+		timing.Sleep(ctx, time.Until(cutAt.Add(gap)))
+		must(t, l.UnplugHosts(ctx, func() { cutAt = time.Now() }, n))
+	}
+
+	must(t, os.RemoveAll(trace))
+	for _, job := range jobs {
+		serves(ctx, t, l, job.Name, job.Replicas, []*lab.Node{last})
+	}
+	t.Logf("%s runs all tasks %v after the last power cut", last.Name, time.Since(cutAt).Round(time.Second))
+	rig.Eventually(ctx, t, "the schedule continues", rig.Patience, func(context.Context) error {
+		_, err := os.Stat(trace)
+		return err
+	})
+}
+
+func TestLastNodeTakesOverFromKilled(t *testing.T) {
+	testLastNode(t, lab.Config{}, (*lab.Lab).KillHosts)
+}
+
+func TestLastNodeTakesOverFromUnplugged(t *testing.T) {
+	testLastNode(t, lab.Config{}, (*lab.Lab).UnplugHosts)
+}
+
+func TestLastNodeTakesOverBesideARouter(t *testing.T) {
+	testLastNode(t, besideARouter(), (*lab.Lab).UnplugHosts)
+}
 
 // A hostFault ends several hosts at once, and calls began at that moment.
 type hostFault func(l *lab.Lab, ctx context.Context, began func(), nodes ...*lab.Node) error
 
 // testLastNode ends four of five nodes at once.
-func testLastNode(t *testing.T, fault hostFault) {
+func testLastNode(t *testing.T, cfg lab.Config, fault hostFault) {
 	idle := rig.ParallelLong(t)
-	ctx, w := startRecordedWork(t)
+	ctx, w := startRecordedWork(t, cfg)
 	last := w.spare[0]
 
 	must(t, fault(w.Lab, ctx, func() {}, rig.Others(w.Lab, last)...))
