@@ -15,7 +15,7 @@ const (
 	stopProbeTimeout = 1500 * time.Millisecond // in which TCP sends its first packet twice
 	stopProbeMisses  = 2                       // a single timeout may be due to a pause of this process
 
-	// maxPortOpen is how long the port may be open while the agent exits, or its successor starts. After that, another node has the address.
+	// maxPortOpen is how long the port may be open while the agent exits, or its successor starts. Later, another node has the address.
 	maxPortOpen = time.Minute
 )
 

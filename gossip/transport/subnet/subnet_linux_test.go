@@ -87,7 +87,7 @@ func TestDialAsksTheRouter(t *testing.T) {
 		"an IPv6 router answers":           {"address add fe80::2/64 dev eth0 nodad\nroute add default via fe80::1 dev eth0", true, true},
 		"one of two routers answers":       {"route add default nexthop via 192.0.2.3 nexthop via 192.0.2.1", true, true},
 		"the router is in another table":   {"route add default via 192.0.2.1 table 7", true, true},
-		"the router is the second choice":  {uplink + "route add default via 203.0.113.1\nroute add default via 192.0.2.1 metric 9", true, true},
+		"the router is the second choice":  {uplink + via + "route prepend default via 203.0.113.1", true, true},
 		"a default route rejects all":      {"route add unreachable default", false, true},
 		"this host is cut off":             {via, false, false},
 		"the router's address is cached":   {via + cached + "stale", false, false},
