@@ -185,12 +185,13 @@ const (
 	DeploySucceeded DeployOutcome = "succeeded"
 	DeployFailed    DeployOutcome = "failed"
 	DeployUnwatched DeployOutcome = "unwatched" // the client did not wait; the release succeeds once all its jobs are running it
+	DeployRefused   DeployOutcome = "refused"   // a write was refused before any job had changed; the release is discarded
 )
 
 // ReleaseEnd ends a release.
 type ReleaseEnd struct {
 	Deploy  string        `json:"deploy"`  // the deploy ID used to acquire the lock
-	Outcome DeployOutcome `json:"outcome"` // "succeeded", "failed" or "unwatched"
+	Outcome DeployOutcome `json:"outcome"` // "succeeded", "failed", "unwatched" or "refused"
 }
 
 // Limits of a deploy request: the size of a text field in bytes, and the number of services.
@@ -255,6 +256,6 @@ func (b ReleaseBegin) Validate() error {
 func (e ReleaseEnd) Validate() error {
 	var bad fieldErrors
 	checkDeployID(&bad, e.Deploy)
-	checkChoice(&bad, "outcome", string(e.Outcome), string(DeploySucceeded), string(DeployFailed), string(DeployUnwatched))
+	checkChoice(&bad, "outcome", string(e.Outcome), string(DeploySucceeded), string(DeployFailed), string(DeployUnwatched), string(DeployRefused))
 	return bad.invalid("the request to finish the release is not valid")
 }

@@ -247,6 +247,14 @@ func (e *Edit) End(end api.ReleaseEnd) {
 		return
 	}
 
+	if end.Outcome == api.DeployRefused {
+		if !slices.ContainsFunc(open.Services, wasChanged) {
+			e.discardReleasesOf(end.Deploy)
+			return
+		}
+		end.Outcome = api.DeployFailed
+	}
+
 	// A rollback may change no job, for example if it keeps all mounts. Keep its release anyway, so that the next
 	// rollback goes further back.
 	mustKeep := rollsBackFurther(open, e.lastSuccessful())
@@ -262,6 +270,20 @@ func (e *Edit) End(end api.ReleaseEnd) {
 		rollbackTarget = release.RollbackTo
 	}
 	e.prune(rollbackTarget)
+	e.removeUnusedSpecs()
+}
+
+func wasChanged(service record.ReleasedService) bool {
+	return service.Added || len(service.Changed) > 0
+}
+
+// discardReleasesOf removes the release of a deploy, and the baseline that the deploy may have recorded.
+func (e *Edit) discardReleasesOf(deploy string) {
+	for _, release := range slices.Clone(e.releases) {
+		if strings.HasSuffix(release.Key.ID, "-"+deploy) {
+			e.remove(release)
+		}
+	}
 	e.removeUnusedSpecs()
 }
 
