@@ -126,9 +126,16 @@ func TestEmptyOrRemovedVolumeIsNotLeftData(t *testing.T) {
 }
 
 func TestWritesOfTheInstanceThatStopsAreNamed(t *testing.T) {
+	// A single worker stays with a stopped agent until its host has been silent.
+	stopAgent := func(r anonymousRig) {
+		r.Nodes[0].Stop()
+		r.Split(r.Nodes[:1])
+		r.Pass(5 * time.Second)
+		r.Heal()
+	}
 	for name, fault := range map[string]struct{ begin, end func(anonymousRig) }{
 		"partition":     {func(r anonymousRig) { r.Split(r.Nodes[:1], r.Nodes[1:]) }, func(r anonymousRig) { r.Heal() }},
-		"stopped agent": {func(r anonymousRig) { r.Nodes[0].Stop() }, func(r anonymousRig) { r.Nodes[0].Start() }},
+		"stopped agent": {stopAgent, func(r anonymousRig) { r.Nodes[0].Start() }},
 		"killed agent":  {func(r anonymousRig) { r.Kill(r.Nodes[0]) }, func(r anonymousRig) { r.Nodes[0].Start() }},
 	} {
 		t.Run(name, func(t *testing.T) {
