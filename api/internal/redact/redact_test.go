@@ -155,9 +155,9 @@ var (
 	hashLabels = []string{"build", "pre-start"}
 	// publicLabels have names, ports, paths, flags or random values.
 	publicLabels = []string{
-		"expose", "former-auth-ports", "guarded-paths", "host-bindings", "internal-networks", "like", "manual", "networks",
-		"node-directory", "one-off", "origin", "pre-start.image", "pre-start.of", "pre-start.stops", "project", "read-only-copies", "run",
-		"volumes-from",
+		"command", "expose", "former-auth-ports", "guarded-paths", "host-bindings", "internal-networks", "like", "live-mounts", "manual",
+		"networks", "node-directory", "one-off", "origin", "pre-start.image", "pre-start.of", "pre-start.stops", "project",
+		"read-only-copies", "run", "try-once", "volumes-from",
 	}
 	// otherNames are not labels of jobs. Neither are those that the drivers put on the engine's objects, which no response has.
 	otherNames = []string{"files", "ignored", "refused", "volume"}

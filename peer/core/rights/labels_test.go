@@ -23,11 +23,12 @@ var checkedLabels = map[string]string{
 
 // freeLabels has the other names with the prefix "orch.", by the reason why any token may set them on its jobs.
 var freeLabels = map[string]string{
-	"only commands read it":                               `origin build pre-start manual run node-directory`,
+	"only commands read it":                               `origin build pre-start manual run node-directory live-mounts`,
 	"it is a detail of orch.pre-start.of":                 `pre-start.stops pre-start.image`,
 	"it describes mounts, which are checked":              `like one-off`,
 	"it affects the job's own ports and domains":          `expose guarded-paths former-auth-ports`,
 	"it affects only how the job's own start is recorded": `command`,
+	"it affects only the restarts of the job itself":      `try-once`,
 	"it only adds a hint to a message":                    `read-only-copies`,
 	"it is not a label":                                   `bash fish sock ignored refused`,
 
