@@ -42,7 +42,13 @@ func (t *Tasks) noteDataUse(assignment *record.Assignment, container *runtime.Co
 			assignment.DataCheck = record.DataCheck{}
 		}
 	} else if paths != "" {
-		assignment.DataCheck = record.DataCheck{Since: oldWritesEnd(assignment, old, container).UTC(), Paths: paths}
+		since := oldWritesEnd(assignment, old, container)
+		for _, migration := range t.migrationsBeside(job, assignment.Key.Slot, old) {
+			if began := writesBegin(&migration.Container); began.Before(since) {
+				since = began
+			}
+		}
+		assignment.DataCheck = record.DataCheck{Since: since.UTC(), Paths: paths}
 	} else {
 		return
 	}
@@ -99,8 +105,41 @@ func oldWritesEnd(assignment *record.Assignment, old *action.Container, containe
 		return old.FinishedAt
 	}
 
-	// The old instance keeps running. The program may have written just before the engine noted its start.
+	// The old instance keeps running.
+	return writesBegin(container)
+}
+
+// writesBegin returns the time from which a container may have written. Its program runs just before the engine notes the start.
+func writesBegin(container *runtime.Container) time.Time {
 	return container.StartedAt.Add(-time.Second)
+}
+
+// migrationsBeside returns the containers of other jobs that have started a new image on the slot's data while its old container ran.
+// A one-time service converts the data before the service that needs it is updated. The old container may be nil.
+func (t *Tasks) migrationsBeside(job *record.Job, slot int, old *action.Container) (migrations []action.Container) {
+	if old == nil {
+		return nil
+	}
+
+	task := sharing.Task(&job.Spec, slot)
+	for _, container := range t.machine.listing.Containers {
+		other := t.index.Job(container.Labels.Job)
+		if other == nil || other == job || container.Labels.TemplateHash != other.Hash || !container.StartedAt.After(old.StartedAt) {
+			continue
+		}
+
+		gotNewImage := other.ChangesImage() && other.UpdatedAt.After(old.StartedAt)
+		isNew := gotNewImage || runsSameImage(&job.Spec, &other.Spec)
+		if isNew && task.BothWrite(sharing.Task(&other.Spec, container.Labels.Slot)) != "" {
+			migrations = append(migrations, container)
+		}
+	}
+	return migrations
+}
+
+// runsSameImage reports whether two jobs run one image. A project tags an image once for each service that builds it.
+func runsSameImage(a, b *api.Job) bool {
+	return a.PinnedImage() == b.PinnedImage() || (a.BuildID() != "" && a.BuildID() == b.BuildID())
 }
 
 // beginDataCheck reports whether to execute the action now. A deploy that has stopped a service for its steps is about to replace the

@@ -12,6 +12,8 @@ import (
 	"github.com/exitae337/orchestergo/cmd/orch/internal/clitest"
 	"github.com/exitae337/orchestergo/cmd/orch/internal/exit"
 	"github.com/exitae337/orchestergo/peer/peertest"
+	"github.com/exitae337/orchestergo/runtime"
+	"github.com/exitae337/orchestergo/runtime/fake"
 )
 
 // These tests check that updates, rollbacks, repairs and removals agree on which mounts are data.
@@ -135,6 +137,49 @@ func TestPausedUpdateNamesTheFile(t *testing.T) {
 		r.Pass(15 * time.Second)
 		r.run("update app --image app:convert").Want(t, exit.Failed, "paused instead of rolled back", "/d/new", "orch rollback app")
 	})
+}
+
+func TestMigrationBeforeAnUpdateCountsAsItsWrite(t *testing.T) {
+	const file = "\nservices: {migrate: {image: '%s', command: [migrate], volumes: ['app:/d']}, " +
+		"web: {image: '%s', volumes: ['app:/d'], depends_on: {migrate: {condition: service_completed_successfully}}}}\nvolumes: {app: }"
+	for name, tt := range map[string]struct {
+		before, after string // the images of the migration
+		writes        bool
+		want          string
+	}{
+		"same image":    {"app:1", "app:2", true, "app:2"},
+		"another image": {"tool:1", "tool:2", true, "app:2"},
+		"no change":     {"app:1", "app:2", false, "app:1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withDatabases(t, func(t *testing.T, r anonymousRig) {
+				r.Play(func(spec runtime.Spec) fake.Behaviour {
+					if spec.Labels.Job == "shop-migrate" {
+						return fake.Behaviour{Ends: true, RunFor: 2 * time.Second}
+					}
+					return fake.Behaviour{Ends: spec.Image == "app:2", RunFor: 2 * time.Second, ExitCode: 1}
+				})
+				for _, n := range r.Nodes {
+					n.Volumes.Started = func(node string, spec runtime.Spec, mounts []peertest.Mount) {
+						if tt.writes && spec.Labels.Job == "shop-migrate" && spec.Image == tt.after {
+							convertMounts(node, runtime.Spec{Image: "app:convert"}, mounts)
+						}
+					}
+				}
+				r.must(composeIn(t, fmt.Sprintf(file, tt.before, "app:1")) + "up -d")
+				r.Pass(time.Minute)
+
+				deploy := r.run(composeIn(t, fmt.Sprintf(file, tt.after, "app:2")) + "up -d")
+				deploy.Want(t, exit.Failed)
+				if got := r.imageOf("shop-web"); got != tt.want {
+					t.Errorf("got the image %s, want %s\n%s", got, tt.want, deploy.Err)
+				}
+				if got := strings.Contains(deploy.Err, "orch rollback -p shop 1 --with-image web"); got != tt.writes {
+					t.Errorf("got\n%swant the advice --with-image: %t", deploy.Err, tt.writes)
+				}
+			})
+		})
+	}
 }
 
 func TestDeploySaysThatAServiceWaits(t *testing.T) {

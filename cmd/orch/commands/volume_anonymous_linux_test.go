@@ -252,7 +252,7 @@ func (r anonymousRig) copyOf(volume string) string {
 func TestAdviceForAVolumeOfTheImageKeepsItsData(t *testing.T) {
 	const named = "\nservices: {db: {image: pg, volumes: ['data:/pg/data']}}\nvolumes: {data: {%s}}"
 	withAnonymous(t, func(t *testing.T, r anonymousRig) {
-		advice := r.must(composeIn(t, "\nservices: {db: {image: pg}}") + "up -d").Err
+		advice := r.must(composeIn(t, "\nservices: {db: {"+mayScale+"image: pg}}") + "up -d").Err
 		node := r.writeAt("shop-db.0", "/pg/data")
 		_, volume := r.mounted("shop-db.0", "/pg/data")
 		if !strings.Contains(advice, "name: "+volume) {

@@ -56,6 +56,7 @@ func TestFoundDataOutlastsARefusedCopy(t *testing.T) {
 func TestFoundDataAndWhatForbidsIt(t *testing.T) {
 	withSearch(t, "constraint", func(_ *testing.T, r searchRig) {
 		r.leave(1)
+		r.must("volume create shop_data --node n0")
 		r.must(searchRun + "--constraint node.hostname!=n1 db")
 		r.wantFoundWith("!=n1")
 

@@ -44,10 +44,14 @@ const mayScale = "x-orch-autoscale: {max: 9, cpu: 1}, "
 
 // deployOnFirst runs shop-db on n0. Only n1 can replace it.
 func (r anonymousRig) deployOnFirst(service string) {
-	service = strings.Replace(service, "{", "{"+mayScale, 1)
 	r.must("node cordon n1 n2")
 	r.must(composeIn(r.T, "\nservices: {db: "+service+"}") + "up -d")
 	r.must("node resume n1")
+}
+
+// deployScalable is deployOnFirst for a service that is repaired without its anonymous volumes.
+func (r anonymousRig) deployScalable(service string) {
+	r.deployOnFirst(strings.Replace(service, "{", "{"+mayScale, 1))
 }
 
 // cutPower switches off n0 or n1 until shop-db runs on the other one.
@@ -63,7 +67,7 @@ func withEachAnonymous(t *testing.T, test func(*testing.T, anonymousRig)) {
 	for name, service := range map[string]string{"image": "{image: pg}", "file": "{image: db, volumes: [/pg/data]}"} {
 		t.Run(name, func(t *testing.T) {
 			withAnonymous(t, func(t *testing.T, r anonymousRig) {
-				r.deployOnFirst(service)
+				r.deployScalable(service)
 				test(t, r)
 			})
 		})
@@ -102,7 +106,7 @@ func TestRepairNamesTheWayBackToItsData(t *testing.T) {
 func TestRepairRaisesAnAlert(t *testing.T) {
 	peertest.Short(t)
 	withAnonymous(t, func(t *testing.T, r anonymousRig) {
-		r.deployOnFirst("{image: pg}")
+		r.deployScalable("{image: pg}")
 		r.writeAt("shop-db.0", "/pg/data")
 		r.cutPower(0)
 		if got := r.leftAlert(); got.Node != "n0" {

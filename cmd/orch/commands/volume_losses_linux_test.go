@@ -105,7 +105,7 @@ func TestRenamedServiceIsToldOfItsAnonymousVolume(t *testing.T) {
 
 func TestWinnerOfAPartitionHasAlsoMovedTheTask(t *testing.T) {
 	withAnonymous(t, func(_ *testing.T, r anonymousRig) {
-		r.deployOnFirst("{image: pg, expose: [53/udp]}") // without a port, a minority would not take it over
+		r.deployScalable("{image: pg, expose: [53/udp]}") // without a port, a minority would not take it over
 		r.must("node resume n2")
 		r.Split(r.Nodes[1:2], append(r.Nodes[:1:1], r.Nodes[2]))
 		r.awaitTask("shop-db", 1)

@@ -65,7 +65,7 @@ func (w *World) dataVerdictOf(job *record.Job, task *record.Assignment) DataVerd
 	check := task.DataCheck
 	switch {
 	case check.File != "":
-		return DataVerdict{DataChanged, reason.New("the data of %s has changed under the new image, as at %q", task.Key, check.File)}
+		return DataVerdict{DataChanged, reason.New("the data of %s has changed during the update, as at %q", task.Key, check.File)}
 	case check.Error != "":
 		return DataVerdict{DataChanged, reason.New("the data of %s could not be checked for changes (%s)", task.Key, check.Error)}
 	case !check.IsDue() || !w.Node(task.Owner()).Up() || w.isCheckOverdue(job, task):

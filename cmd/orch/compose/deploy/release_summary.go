@@ -86,11 +86,30 @@ func (rl *releaseLog) summarize(ctx context.Context, c console.Client) {
 		summary.Newest.BackTo, summary.RollbackTarget = 0, 0
 	}
 
+	if len(summary.KeptImages.Services) == 0 && summary.RollbackTarget != 0 {
+		summary.KeptImages = blockedImages(summary, jobs)
+	}
+
 	// A rollback does restore the mounts that a failed release has changed.
 	if rl.plan.purpose != toRollBack && summary.Newest.State != api.ReleaseFailed {
 		summary.ReplacedMounts = rl.findReplacedMounts(ctx, c)
 	}
 	rl.observer.Observe(summary)
+}
+
+// blockedImages returns the services of the newest release whose update has paused because of their data. A plain rollback would keep
+// their images.
+func blockedImages(summary Summary, jobs []api.Job) (kept KeptImages) {
+	for _, job := range jobs {
+		s, isReleased := findService(summary.Newest.Services, job.Name)
+		if isReleased && job.Status != nil && job.Status.RollbackBlocked != "" {
+			kept.Services = append(kept.Services, s.Service.Name)
+		}
+	}
+	if len(kept.Services) > 0 {
+		kept.Command = withImageCommand(summary.Project, summary.RollbackTarget, kept.Services)
+	}
+	return kept
 }
 
 // groupByRelease groups the services of the newest release by the release that they actually run. The releases must be
