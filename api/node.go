@@ -115,7 +115,7 @@ func (n Node) CheckRemovable() error {
 		return nil
 	}
 	return Errorf(NodeAlive, "node %s is %s: only an unreachable node can be removed", n.Name, n.Status).
-		WithHint("for an unreachable node with the same name, use its short ID; to list IDs, run: orch nodes")
+		WithHint("after its agent has stopped, wait a minute; for an unreachable node with the same name, use its short ID from: orch nodes")
 }
 
 // NodeRemoval holds the options for removing a node.

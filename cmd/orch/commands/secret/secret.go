@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -85,10 +86,24 @@ func writeCommand(env *console.Env, options api.SecretOptions, cmd *cobra.Comman
 			if len(s.Restarts) > 0 {
 				env.Report().Notef("Restarting with the new value: %s", strings.Join(s.Restarts, ", "))
 			}
+			reportFailedUsers(ctx, env, c, s)
 			return secretPrinter(env).PrintAll(env.Stdout, f.Options, []api.Secret{s.Secret})
 		})
 	}
 	return cli.WithFormat[api.Secret](env, cmd, f, "name")
+}
+
+// reportFailedUsers names the failed jobs that the new value does not restart, because it may have been set to repair them.
+func reportFailedUsers(ctx context.Context, env *console.Env, c console.Client, s api.WrittenSecret) {
+	for _, name := range s.Jobs {
+		if slices.Contains(s.Restarts, name) {
+			continue
+		}
+		job, err := c.Job(ctx, name)
+		if err == nil && job.Status != nil && job.Status.State == api.JobFailed {
+			env.Report().Notef("%s has failed, and is not restarted. To run it with the new value: orch restart %[1]s", name)
+		}
+	}
 }
 
 // readValue reads the value of a secret from a file, or from standard input if that is "" or "-".

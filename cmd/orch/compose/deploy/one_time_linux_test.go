@@ -61,6 +61,9 @@ func TestNewSecretStartsNoServiceThatHasEnded(t *testing.T) {
 				if got := h.out.String(); strings.Contains(got, "new value: shop-migrate") {
 					t.Errorf("got\n%swant no restart of shop-migrate", got)
 				}
+				if got, want := h.out.String(), c.code == exit.Failed; strings.Contains(got, "orch restart shop-migrate") != want {
+					t.Errorf("got\n%swant the advice to restart shop-migrate: %t", got, want)
+				}
 
 				code := c.code
 				if strings.Contains(c.again, "restart") {
@@ -152,6 +155,20 @@ func TestRollbackAfterAFailedMigrationLeavesTheProjectHealthy(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRollbackNamesAWorkerThatStaysDown(t *testing.T) {
+	const file = "services: {worker: {image: 'app:1', command: work %s}}"
+	withHookCluster(t, 1, func(t *testing.T, h *hookCluster) {
+		h.file(file, "1h 0")
+		h.want("deploy", exit.Done)
+		h.file(file, "1s 0")
+		h.want("deploy", exit.Done)
+		h.Pass(time.Minute)
+
+		h.want("rollback -p shop 1", exit.Done, "worker stays down", "orch rollback shop-worker")
+		h.wantRuns("rollback shop-worker", exit.Done, 1)
+	})
 }
 
 func TestFailedMigrationKeepsSchedulesOnTheOldCode(t *testing.T) {

@@ -23,6 +23,10 @@ func (rp *rollbackPlanner) skipOneTime(s api.ReleasedService, facts rollbackFact
 	case oneTime:
 		rp.migrations = append(rp.migrations, s.Service.Job)
 		rp.report.Notef("%s is not run again, and its changes to data are not undone", s.Service.Name)
+		if facts.completedOnlyLater(s) {
+			rp.report.Warnf("%s stays down, because a later version has exited with code 0. If it should keep running: orch rollback %s",
+				s.Service.Name, s.Service.Job)
+		}
 		return true
 	case maybeOneTime: // repeating an import could damage data, while a service that stays down cannot
 		rp.report.Warnf("%s is not started, because release %d does not record whether it runs only once. To start it: orch deploy %[1]s",
@@ -31,6 +35,14 @@ func (rp *rollbackPlanner) skipOneTime(s api.ReleasedService, facts rollbackFact
 	default:
 		return false
 	}
+}
+
+// completedOnlyLater reports whether a service's job has completed, although nothing says that its version in the target release did.
+// It may be a seed that was replaced while it ran, or a worker whose new version exits by mistake.
+func (f rollbackFacts) completedOnlyLater(s api.ReleasedService) bool {
+	stored := f.jobs[s.Spec.Name]
+	isKnownToEnd := s.Spec.Type == api.BatchJob || s.End == api.ServiceCompleted || isMigrationIn(f.history.target(), s)
+	return !isKnownToEnd && isComplete(stored) && len(stored.Differs(*s.Spec)) > 0
 }
 
 // kindOf classifies a service of the target release as long-running or one-time. It returns maybeOneTime if there is no evidence either
