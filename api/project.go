@@ -256,6 +256,7 @@ func (b ReleaseBegin) Validate() error {
 func (e ReleaseEnd) Validate() error {
 	var bad fieldErrors
 	checkDeployID(&bad, e.Deploy)
-	checkChoice(&bad, "outcome", string(e.Outcome), string(DeploySucceeded), string(DeployFailed), string(DeployUnwatched), string(DeployRefused))
+	checkChoice(&bad, "outcome", string(e.Outcome),
+		string(DeploySucceeded), string(DeployFailed), string(DeployUnwatched), string(DeployRefused))
 	return bad.invalid("the request to finish the release is not valid")
 }

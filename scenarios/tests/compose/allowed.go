@@ -16,7 +16,7 @@ type allowance struct {
 // allowances is the complete list. Any other difference is a bug.
 var allowances = []allowance{
 	{"Moves, drains and `stop` may lose files outside volumes.", lostOutsideVolumes},
-	{"A mounted text file may be copied into the container. That copy is read-only.", refusedInCopy},
+	{"A mounted text file of the project may be copied into the container. That copy is read-only.", refusedInCopy},
 	{"A service whose copied files you have edited gets new containers from `restart`, and loses files outside volumes.", replacedForEdits},
 	{"orch may keep data that Docker drops, such as an anonymous volume after `down` and `up`. `up -V`, `rm -v` and `down -v` delete it.", keptLonger},
 	{"Old data that a move has set aside stays, even after `down -v`.", setAside},
