@@ -64,6 +64,7 @@ func TestDockerSharedVolumeHasOneWriter(t *testing.T) {
 		checkOneWriter(t, func(db *api.Job) {
 			db.Volumes = []api.Volume{api.AnonymousVolume(db.Name, "/data")}
 			db.Scratch = []string{"/data"}
+			db.Autoscale = api.Autoscale{Max: 2, CPU: api.Core} // otherwise the only task would wait for its node
 		})
 	})
 }
