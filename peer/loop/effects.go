@@ -77,7 +77,7 @@ func (w *worker) step(flowCtx, loopCtx context.Context, e effect.Effect) error {
 }
 
 // execute performs the I/O that one effect describes. Any results other than the error are stored in the effect's fields. Effects that are
-// not listed here go to the volume manager.
+// not listed here go to executeRemote.
 func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 	switch e := e.(type) {
 	case effect.Queue:
@@ -117,15 +117,22 @@ func (w *worker) execute(ctx context.Context, e effect.Effect) error {
 		return err
 	case *effect.Locate:
 		return w.findSharedPaths(ctx, e)
+	case effect.Pause:
+		timing.Sleep(ctx, e.For)
+		return ctx.Err()
+	}
+	return w.executeRemote(ctx, e)
+}
+
+// executeRemote performs an effect that asks other nodes. Effects that are not listed here go to the volume manager.
+func (w *worker) executeRemote(ctx context.Context, e effect.Effect) error {
+	switch e := e.(type) {
 	case *effect.DryAuction:
 		return w.dryAuction(ctx, e)
 	case *effect.AskCoordinates:
 		return w.askCoordinates(ctx, e)
 	case effect.AskRelease:
 		return w.askRelease(ctx, e)
-	case effect.Pause:
-		timing.Sleep(ctx, e.For)
-		return ctx.Err()
 	}
 	return w.executeData(ctx, e)
 }

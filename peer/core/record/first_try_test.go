@@ -35,7 +35,7 @@ func TestNeverWorkedAfter(t *testing.T) {
 
 func TestNoteWorked(t *testing.T) {
 	now := time.Now()
-	ago := func(seconds time.Duration) time.Time { return now.Add(-seconds * time.Second) }
+	ago := func(seconds int) time.Time { return now.Add(-time.Duration(seconds) * time.Second) }
 	for name, c := range map[string]struct {
 		task record.Assignment
 		want bool
