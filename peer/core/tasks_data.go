@@ -129,17 +129,12 @@ func (t *Tasks) migrationsBeside(job *record.Job, slot int, old *action.Containe
 		}
 
 		gotNewImage := other.ChangesImage() && other.UpdatedAt.After(old.StartedAt)
-		isNew := gotNewImage || runsSameImage(&job.Spec, &other.Spec)
+		isNew := gotNewImage || sharing.RunSameImage(job.Spec, other.Spec)
 		if isNew && task.BothWrite(sharing.Task(&other.Spec, container.Labels.Slot)) != "" {
 			migrations = append(migrations, container)
 		}
 	}
 	return migrations
-}
-
-// runsSameImage reports whether two jobs run one image. A project tags an image once for each service that builds it.
-func runsSameImage(a, b *api.Job) bool {
-	return a.PinnedImage() == b.PinnedImage() || (a.BuildID() != "" && a.BuildID() == b.BuildID())
 }
 
 // beginDataCheck reports whether to execute the action now. A deploy that has stopped a service for its steps is about to replace the

@@ -69,6 +69,15 @@ func OfContainer(spec api.Job, container runtime.ForeignWriter) Overlap {
 	return Overlap{Data: container.Data, SameImage: container.Runs(spec.Image)}
 }
 
+// RunSameImage reports whether two jobs run the same image. It also compares build IDs, because services that build an image from the
+// same files each give it a different name.
+func RunSameImage(a, b api.Job) bool {
+	if a.PinnedImage() == b.PinnedImage() {
+		return true
+	}
+	return a.BuildID() != "" && a.BuildID() == b.BuildID()
+}
+
 // Task returns the job with the names that its volumes have in one slot.
 func Task(spec *api.Job, slot int) api.Job {
 	task := *spec

@@ -113,7 +113,7 @@ func keepSharedImages(services []*rollbackService, history releaseHistory) {
 	for {
 		excluded := 0
 		for kept, other := range mismatchedPairs(services, history) {
-			if sameImage(other.current, other.target) {
+			if sharing.RunSameImage(other.current, other.target) {
 				continue // the rollback does not change this image
 			}
 			other.keepsImage = true
@@ -153,7 +153,7 @@ func divergingFrom(s *rollbackService, services []*rollbackService, history rele
 		if other.keepsImage {
 			continue
 		}
-		endsOnSameImage := sameImage(s.current, other.target)
+		endsOnSameImage := sharing.RunSameImage(s.current, other.target)
 		if !endsOnSameImage && meantToShareImage(s, other, history) {
 			diverging = append(diverging, other)
 		}
@@ -164,15 +164,15 @@ func divergingFrom(s *rollbackService, services []*rollbackService, history rele
 // meantToShareImage reports whether two services are meant to run the same image, like a web server and its worker. The
 // rollback leaves the image of kept unchanged, and moves reverted from its current version to its target version.
 func meantToShareImage(kept, reverted *rollbackService, history releaseHistory) bool {
-	if sameImage(kept.current, reverted.current) {
+	if sharing.RunSameImage(kept.current, reverted.current) {
 		return true
 	}
-	if !sameImage(kept.target, reverted.target) {
+	if !sharing.RunSameImage(kept.target, reverted.target) {
 		return false
 	}
 
 	// The services shared an image in the target release, but do not now.
-	onlyKeptChanged := reverted.exists && sameImage(reverted.current, reverted.target)
+	onlyKeptChanged := reverted.exists && sharing.RunSameImage(reverted.current, reverted.target)
 	if !onlyKeptChanged {
 		return true
 	}
@@ -188,15 +188,6 @@ func declaresSameImage(release api.ProjectRelease, jobA, jobB string) bool {
 	a, foundA := findService(release.Services, jobA)
 	b, foundB := findService(release.Services, jobB)
 	return foundA && foundB && a.Service.Image == b.Service.Image
-}
-
-// sameImage reports whether two jobs run the same image. It also compares build IDs, because services that build an image from the same
-// files each give it a different name.
-func sameImage(a, b api.Job) bool {
-	if a.PinnedImage() == b.PinnedImage() {
-		return true
-	}
-	return a.BuildID() != "" && a.BuildID() == b.BuildID()
 }
 
 // reportKeptImage tells the user why a service is not rolled back to the image of the target release.
