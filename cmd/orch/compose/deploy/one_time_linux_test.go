@@ -167,7 +167,11 @@ func TestRollbackNamesAWorkerThatStaysDown(t *testing.T) {
 		h.Pass(time.Minute)
 
 		h.want("rollback -p shop 1", exit.Done, "worker stays down", "orch rollback shop-worker")
-		h.wantRuns("rollback shop-worker", exit.Done, 1)
+		h.want("rollback shop-worker", exit.Done)
+		h.Pass(time.Minute)
+		if got := h.job("shop-worker").Status.State; got != api.JobRunning {
+			t.Errorf("got the state %s after following the advice, want running", got)
+		}
 	})
 }
 
